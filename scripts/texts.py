@@ -128,7 +128,7 @@ def texts_of_server(path: Path) -> Iterator[Text]:
 
 
 def texts_of_refusals(path: Path) -> Iterator[Text]:
-    """The sentences in the macros of src/domain/refusal_text.rs. The page shows an English refusal as it arrives, so it needs no singular."""
+    """The sentences in the macros of src/domain/sentence.rs. The page shows an English refusal as it arrives, so it needs no singular."""
     source = SCRIPT_COMMENT.sub("", path.read_text().split("#[cfg(test)]\nmod tests {")[0])
     for literal in re.findall(rf"\b(?:text|sentence)!\(\s*({LITERAL})", source):
         key = re.sub(r"\{(\w+)(:\?)?\}", lambda found: ('"{{%s}}"' if found[2] else "{{%s}}") % found[1], unquoted(literal))

@@ -41,7 +41,7 @@ pub(crate) use file::{FILE_BYTES_MAX, fields_of};
 pub(crate) use settings::ServerSettings;
 pub(crate) use settings::Tuning;
 
-use crate::domain::content::settings::Text;
+use crate::domain::SecretText;
 
 /// The default UDP port for discovery.
 pub(crate) const DISCOVERY_PORT: u16 = 5007;
@@ -72,7 +72,7 @@ impl ServerSettings {
     /// [`resolve`](Self::resolve) without the key.
     pub(crate) fn check(&mut self) -> Result<(), StartError> {
         if !self.design.has_one_order() {
-            self.chat.0.entry("guests".into()).or_insert_with(|| Text("yes".into()));
+            self.chat.0.entry("guests".into()).or_insert_with(|| SecretText("yes".into()));
         }
         if self.data.is_none() && !self.data().exists() {
             self.data = folder_of_old_id(Path::new("data"), &self.id);

@@ -1,12 +1,10 @@
 //! Errors, grouped by who must act on them.
 //!
-//! A [`RequestError`] is the fault of the other side: it becomes an ERROR message. A [`StartError`] is for the
+//! A [`Refusal`](crate::protocol::Refusal) is the fault of the other side: it becomes an ERROR message. A [`StartError`] is for the
 //! operator: it ends the program with a sentence. Neither causes a panic.
 
 use std::io;
 use std::path::PathBuf;
-
-pub(crate) use crate::domain::request_error::RequestError;
 
 /// Why a server or a client cannot run. Each variant requires a different action of the operator.
 #[derive(Debug, thiserror::Error)]

@@ -34,8 +34,8 @@ use posts::{Revisions, Sender};
 use records::{Export, ImportError};
 use report::Report;
 
-use crate::domain::content::import::{Fact, ImportItem};
 use crate::domain::ids::Name;
+use crate::protocol::content::import::{Fact, ImportItem};
 
 /// The most people and rooms of a request. For each of them, a server checks the rights of all its clients.
 const DIRECTORY_ITEMS: usize = 16;

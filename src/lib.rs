@@ -26,7 +26,7 @@
 //! | item | what it is |
 //! |---|---|
 //! | [`ChatClient`](client::ChatClient) | a blocking client, which fails over to another server when its server dies |
-//! | [`Message`](domain::Message) | one JSON object, on the wire and in the log |
+//! | [`Message`](protocol::Message) | one JSON object, on the wire and in the log |
 //! | [`ServerNode`](server::ServerNode) | one server without its sockets, files and threads |
 //! | [`RunningServer`](server::threads::RunningServer) | the sockets, files and threads around it |
 
@@ -49,6 +49,7 @@ pub mod error;
 pub mod gateway;
 mod import;
 pub mod network;
+pub mod protocol;
 mod search;
 pub mod server;
 pub mod storage;

@@ -8,16 +8,18 @@ use std::sync::Arc;
 
 use indexmap::IndexMap;
 use roundtable::client::ChatClient;
-use roundtable::domain::{
-    Content, HoldBackQueue, Incarnation, Message, MessageType, NodeId, Room, StampedChat,
-    VectorClock, WrittenChat, content::Hello,
-};
+use roundtable::domain::{Incarnation, NodeId, VectorClock};
 use roundtable::network::{
     ConnId, ConnectionManager, Received, TCPConnection, Transport, UDPHandler,
+};
+use roundtable::protocol::content::Hello;
+use roundtable::protocol::{
+    Content, Envelope, Message, PeerMessage, Request, StampedChat, WrittenChat,
 };
 use roundtable::server::core::Core;
 use roundtable::server::core::failure_detector::{DetectorEvent, TimerType};
 use roundtable::server::core::neighbours::ServerInfo;
+use roundtable::server::core::room::{HoldBackQueue, Room};
 use roundtable::server::election::Election;
 use roundtable::server::ring::Ring;
 use roundtable::server::ring::metadata::HeldRooms;
@@ -26,6 +28,7 @@ use roundtable::server::{
     CausalMulticastHandler, ElectionModule, FailureDetector, Flow, MetadataStore, RingNeighbor,
     ServerNode, ServerState, Step,
 };
+use strum::VariantNames;
 
 const PAGE: &str = include_str!("../docs/internals/class-diagram.md");
 
@@ -102,21 +105,22 @@ fn the_domain_has_the_diagrams_fields_and_methods() {
     let _: fn(Message) -> [String; 3] = |msg| [msg.message_id, msg.sender_id, msg.room_id];
     let _: fn(Message) -> Content = |msg| msg.content;
     let _: fn(&Message) -> String = Message::serialize;
-    let _: fn(&str) -> Result<Message, _> = Message::deserialize;
+    let _: fn(&str) -> Result<Envelope, _> = Envelope::deserialize;
 
+    // The diagram's `MessageType` is the variant of the content.
+    let _: fn(&Request) -> bool = |request| {
+        use Request::{Chat, ClientJoin, Discovery, JoinRoom, LeaveRoom};
+        matches!(request, ClientJoin(..) | JoinRoom(..) | LeaveRoom(..) | Chat(..) | Discovery)
+    };
+    let _: fn(&PeerMessage) -> bool = |content| {
+        use PeerMessage::{Election, Heartbeat, MetadataUpdate, Sync};
+        matches!(content, Election(..) | Heartbeat(..) | Sync(..) | MetadataUpdate(..))
+    };
     let (_, names) = &classes()[1];
-    let types = [
-        MessageType::ClientJoin,
-        MessageType::JoinRoom,
-        MessageType::LeaveRoom,
-        MessageType::Chat,
-        MessageType::Discovery,
-        MessageType::Election,
-        MessageType::Heartbeat,
-        MessageType::Sync,
-        MessageType::MetadataUpdate,
-    ];
-    assert!(types.map(<&str>::from).iter().eq(names));
+    let (of_clients, of_servers) = names.split_at(5);
+    assert_eq!(names.len(), 9);
+    assert!(of_clients.iter().all(|name| Request::VARIANTS.contains(&name.as_str())));
+    assert!(of_servers.iter().all(|name| PeerMessage::VARIANTS.contains(&name.as_str())));
 
     let _: fn(VectorClock) -> BTreeMap<Incarnation, u64> = |clock| clock.timestamps;
     let _: fn(&VectorClock) -> VectorClock = VectorClock::copy;
@@ -126,7 +130,7 @@ fn the_domain_has_the_diagrams_fields_and_methods() {
     let _: fn(&VectorClock, &VectorClock, &Incarnation) -> bool = VectorClock::is_causally_ready;
 
     let _: fn(Room) -> (String, Vec<String>) = |room| (room.room_id, room.client_ids);
-    let _: fn(Room) -> roundtable::domain::History = |room| room.message_history;
+    let _: fn(Room) -> roundtable::server::core::room::History = |room| room.message_history;
     let _: fn(Room) -> HoldBackQueue = |room| room.hold_back_queue;
     let _: fn(Room) -> Option<NodeId> = |room| room.host;
     let _: fn(&Room) -> Room = Room::copy;
@@ -142,14 +146,14 @@ fn the_network_has_the_diagrams_fields_and_methods() {
     type Started = std::io::Result<()>;
     type Connected = std::io::Result<Arc<TCPConnection>>;
 
-    let _: fn(&UDPHandler, &Message, u16) = UDPHandler::broadcast;
+    let _: fn(&UDPHandler, &Envelope, u16) = UDPHandler::broadcast;
     let _ = |udp: &UDPHandler, stop: &crossbeam_channel::Receiver<()>| {
         udp.listen(stop, |_msg, _from| ControlFlow::Break(()));
     };
 
     let _: fn(&TCPConnection) -> &TcpStream = TCPConnection::socket;
-    let _: fn(&TCPConnection, &Message) = TCPConnection::send;
-    let _: fn(&TCPConnection) -> Result<Option<Message>, _> = TCPConnection::receive;
+    let _: fn(&TCPConnection, &Message<Request>) = TCPConnection::send;
+    let _: fn(&TCPConnection) -> Result<Option<Envelope>, _> = TCPConnection::receive;
     let _: fn(&TCPConnection) = TCPConnection::close;
     let _: fn(&TCPConnection, usize) -> std::io::Result<Vec<u8>> = TCPConnection::recv_exact;
 
@@ -158,8 +162,8 @@ fn the_network_has_the_diagrams_fields_and_methods() {
     let _: fn(&ConnectionManager, &str, u16) -> Connected = ConnectionManager::connect_to;
     let _: fn(&ConnectionManager, TcpStream) -> Connected = ConnectionManager::wrap_socket;
     let _: Listen = ConnectionManager::listen_to_connection;
-    let _: fn(&ConnectionManager, &NodeId, &Message) = ConnectionManager::send_to_node;
-    let _: fn(&ConnectionManager, &Message) = ConnectionManager::broadcast_to_all;
+    let _: fn(&ConnectionManager, &NodeId, &Message<PeerMessage>) = ConnectionManager::send_to_node;
+    let _: fn(&ConnectionManager, &Message<PeerMessage>) = ConnectionManager::broadcast_to_all;
 }
 
 #[test]
@@ -181,8 +185,8 @@ fn the_server_node_has_the_diagrams_fields_and_methods() {
     let _: fn(ServerNode, _, &crossbeam_channel::Receiver<()>) -> Result<(), _> = ServerNode::run;
     let _: for<'a> fn(&'a mut Core, &str) -> &'a mut Room = Core::create_room;
     let _: HandleJoin = Core::handle_join;
-    let _: fn(&mut ServerNode, ConnId, &Message, &Step<'_>) -> Flow = ServerNode::process_message;
-    let _: fn(&mut Core, &Message, std::net::SocketAddr, &Step<'_>) = Core::handle_udp_message;
+    let _: fn(&mut ServerNode, ConnId, &Envelope, &Step<'_>) -> Flow = ServerNode::process_message;
+    let _: fn(&mut Core, &Envelope, std::net::SocketAddr, &Step<'_>) = Core::handle_udp_message;
     let _: fn(&Core, &NodeId) -> (Neighbor, Neighbor) = Core::get_neighbors;
     let _: for<'a> fn(&'a mut Core, &Hello) -> &'a mut ServerInfo = Core::update_neighbour_id;
 
@@ -200,14 +204,15 @@ fn the_server_node_has_the_diagrams_fields_and_methods() {
 fn the_parts_of_the_server_have_the_diagrams_fields_and_methods() {
     let _: fn(&ElectionModule) -> u32 = ElectionModule::k;
     let _: fn(&ElectionModule) -> u32 = ElectionModule::reply_counter;
-    let _: fn(&ElectionModule, &NodeId, u32, u64, _) -> Message =
+    let _: fn(&ElectionModule, &NodeId, u32, u64, _) -> Message<PeerMessage> =
         ElectionModule::construct_election_message;
-    let _: fn(&ElectionModule, &NodeId, u32, u64, _) -> Message =
+    let _: fn(&ElectionModule, &NodeId, u32, u64, _) -> Message<PeerMessage> =
         ElectionModule::construct_reply_message;
-    let _: fn(&ElectionModule, &NodeId, _) -> Message =
+    let _: fn(&ElectionModule, &NodeId, _) -> Message<PeerMessage> =
         ElectionModule::construct_leader_announcement_message;
-    let _: fn(&Message) -> Option<_> = ElectionModule::parse_message;
-    let _: fn(&mut ElectionModule, &Message, _, &dyn Transport) = Election::handle_message;
+    let _: fn(&Message<PeerMessage>) -> Option<_> = ElectionModule::parse_message;
+    let _: fn(&mut ElectionModule, &Message<PeerMessage>, _, &dyn Transport) =
+        Election::handle_message;
     let _: fn(&mut ElectionModule, _, &dyn Transport) = Election::start_election;
 
     let _: [TimerType; 2] = [TimerType::Server, TimerType::Client];
@@ -220,7 +225,7 @@ fn the_parts_of_the_server_have_the_diagrams_fields_and_methods() {
     let _: fn(&mut FailureDetector, _) -> Vec<DetectorEvent> = FailureDetector::check_timeouts;
 
     let _: fn(&MetadataStore) -> &BTreeMap<String, NodeId> = MetadataStore::room_locations;
-    let _: fn(&mut MetadataStore, &Message, _, &dyn Transport) -> Vec<String> =
+    let _: fn(&mut MetadataStore, &Message<PeerMessage>, _, &dyn Transport) -> Vec<String> =
         MetadataStore::handle_message;
     let _: fn(&mut MetadataStore, &str, &NodeId, &dyn Transport) -> Vec<String> =
         MetadataStore::update_metadata;
@@ -242,13 +247,13 @@ fn the_client_has_the_diagrams_fields_and_methods() {
     let _ = |client: &ChatClient| client.discover_server(5007, |_| ControlFlow::Break(()));
     let _: fn(&ChatClient, &str) = ChatClient::join_room;
     let _: fn(&ChatClient, &str, &str) -> Result<String, _> = ChatClient::send_message;
-    let _: fn(&ChatClient, &Message) = ChatClient::receive_message;
+    let _: fn(&ChatClient, Envelope) = ChatClient::receive_message;
 }
 
 #[test]
 fn each_whole_of_the_diagram_leads_to_its_part() {
     let _: fn(&Message) -> Option<&VectorClock> = |msg| msg.vector_clock.as_ref();
-    let _: fn(&Message) -> &MessageType = |msg| &msg.message_type;
+    let _: fn(&Message<Request>) -> &Request = |msg| &msg.content;
     let _: fn(&Room) -> &VectorClock = |room| &room.clock;
     let _: fn(&Room) -> Option<Message> = |room| room.message_history.get(0);
     let _: fn(&RunningServer) -> &ConnectionManager = RunningServer::connection_manager;

@@ -13,7 +13,7 @@ use support::{DEADLINE, ROOM};
 fn next_text(client: &ChatClient) -> String {
     loop {
         if let ClientEvent::Delivered(message) = client.events().recv_timeout(DEADLINE).unwrap() {
-            return message.text;
+            return message.text.source().into();
         }
     }
 }

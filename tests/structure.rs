@@ -1,4 +1,4 @@
-//! Checks the structure of the code: the direction of imports, the one appender and the one decoder of entries, and where old rules are known.
+//! Checks the structure of the code: the direction of imports, the one appender, the one place that parses contents, and where old rules are known.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -71,7 +71,7 @@ fn no_module_imports_one_that_imports_it() {
 
 #[test]
 fn the_top_of_src_has_only_the_parts() {
-    let parts = "cli client config domain error gateway import lib main network search server storage system testing trace";
+    let parts = "cli client config domain error gateway import lib main network protocol search server storage system testing trace";
     let entries = root().join("src").read_dir().unwrap().map(|entry| entry.unwrap().path());
     let top: BTreeSet<_> =
         entries.map(|path| path.file_stem().unwrap().display().to_string()).collect();
@@ -218,24 +218,18 @@ fn words(code: &str) -> impl Iterator<Item = &str> {
 }
 
 #[test]
-fn only_the_message_knows_how_it_holds_its_kind() {
-    // `Message` and `RequestError` have a field of the type `MessageType`.
-    let homes = ["domain/message", "domain/request_error"];
-    let mut faults = BTreeSet::new();
-    for (path, code) in program_code() {
+fn no_file_is_named_after_a_release() {
+    for (path, _) in program_code() {
         let is_by_release = |part: &str| part.starts_with("team") || part.starts_with("more");
         assert!(!path.split('/').any(is_by_release), "name {path} after its topic");
-        let reads_type = code.contains("msg.message_type") || code.contains("entry.message_type");
-        if (reads_type || words(&code).any(|word| word == "MessageType"))
-            && !homes.iter().any(|home| path.starts_with(home))
-        {
-            faults.insert(path);
-        }
     }
-    assert!(faults.is_empty(), "{faults:#?}");
 }
 
-/// How often `chat_state/` names a version of the rules before 0.9. No new feature needs that, so the number may only fall.
+/// The code that reads and applies old logs.
+const REPLAY: [&str; 3] =
+    ["server/chat_state/", "protocol/entry/change.rs", "protocol/entry/rules.rs"];
+
+/// How often the replay names a version of the rules before 0.9. No new feature needs that, so the number may only fall.
 const OLD_CONDITIONS: usize = 228;
 
 #[test]
@@ -252,10 +246,10 @@ fn only_the_replay_asks_about_old_rules() {
         for line in lines {
             let count = words(line).filter(is_old).count();
             let names_release = (2..=8).any(|minor| line.contains(&format!("Release(0, {minor})")));
-            if path.starts_with("server/chat_state/") {
+            if REPLAY.iter().any(|folder| path.starts_with(folder)) {
                 in_state += count;
             } else if count > 0 && !is_second_switch(line)
-                || names_release && path != "domain/content/extras.rs"
+                || names_release && path != "protocol/content/extras.rs"
             {
                 faults.push(format!("{path}: {}", line.trim()));
             }
@@ -269,8 +263,8 @@ fn only_the_replay_asks_about_old_rules() {
 fn the_pipeline_names_no_feature() {
     for (module, code) in server_code() {
         if module.iter().any(|part| part == "pipeline") {
-            let feature =
-                words(&code).find(|it| ["Kind", "services", "search", "files"].contains(it));
+            let feature = words(&code)
+                .find(|it| ["RecordType", "Request", "services", "search", "files"].contains(it));
             assert_eq!(feature, None, "{module:?}");
         }
     }
@@ -286,15 +280,30 @@ fn only_the_appender_proposes_entries() {
     assert_eq!(paths, ["server/replicated_log/appender.rs"]);
 }
 
-#[test]
-fn the_state_parses_contents_only_in_its_decoder() {
-    let parses = |code: &str| {
+/// The files outside `src/protocol/` whose code has one of `pieces`, whatever its white space is.
+fn outside_protocol_with(pieces: &[&str]) -> Vec<String> {
+    let has_piece = |code: &str| {
         let code: String = code.split_whitespace().collect();
-        ["content.parse", "request_checks"].iter().any(|call| code.contains(call))
+        pieces.iter().any(|piece| code.contains(piece))
     };
-    let parsers = program_code()
+    let files = program_code()
         .into_iter()
-        .filter(|(path, code)| path.starts_with("server/chat_state/") && parses(code));
-    let paths: Vec<_> = parsers.map(|(path, _)| path).collect();
-    assert_eq!(paths, ["server/chat_state/change.rs"]);
+        .filter(|(path, code)| !path.starts_with("protocol/") && has_piece(code));
+    files.map(|(path, _)| path).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+#[test]
+fn only_the_protocol_parses_a_content() {
+    // The first format had types that no longer exist. A trace shows the harmless fields of any frame, also of an invalid one.
+    assert_eq!(outside_protocol_with(&["content.parse"]), ["storage/first_format/sequencer.rs"]);
+    assert_eq!(
+        outside_protocol_with(&["content.object()"]),
+        ["network/framing/waste.rs", "trace/words.rs"]
+    );
+}
+
+#[test]
+fn only_the_protocol_knows_the_tags_of_a_post() {
+    let files = outside_protocol_with(&["+roundtable/", "TAGS{", "\\u{1}TAGS"]);
+    assert_eq!(files, [""; 0]);
 }

@@ -14,13 +14,12 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
-use roundtable::domain::content::{Position, Registration};
-use roundtable::domain::stamped_chat::push_delivered;
-use roundtable::domain::{
-    Content, Entry, Incarnation, Message, MessageType, StampedChat, Term, VectorClock,
-};
+use roundtable::domain::{Incarnation, Term, VectorClock};
 use roundtable::network::Batch;
 use roundtable::network::framing::{Decoder, FRAME_BYTES_MAX, Framing};
+use roundtable::protocol::content::{Position, Registration};
+use roundtable::protocol::stamped_chat::push_delivered;
+use roundtable::protocol::{Entry, Envelope, Message, RecordType, StampedChat};
 use roundtable::server::chat_state::ReplicatedStorage;
 use roundtable::storage::{FileLog, LogEvent, LogOptions, OnDamage, Storage, record};
 
@@ -43,9 +42,7 @@ fn clock(count: u64) -> VectorClock {
 
 /// What a client says.
 fn said() -> Message {
-    let mut msg = Message::new(MessageType::Chat, "").with_id("0000002a").in_room("lobby");
-    msg.content = Content::Text("x".repeat(TEXT_BYTES));
-    msg
+    Message::chat("", "x".repeat(TEXT_BYTES)).with_id("0000002a").in_room("lobby")
 }
 
 /// What its room's members are shown.
@@ -71,7 +68,7 @@ fn codec(c: &mut Criterion) {
     let body = said().serialize();
     group.throughput(Throughput::Elements(1));
     group.bench_function("parse a CHAT", |b| {
-        b.iter(|| Message::decode(black_box(body.as_bytes())).unwrap());
+        b.iter(|| Envelope::decode(black_box(body.as_bytes())).unwrap());
     });
     let msg = shown();
     group.bench_function("serialise a delivery", |b| b.iter(|| black_box(&msg).to_frame()));
@@ -200,9 +197,9 @@ const ENTRIES: u64 = 512;
 /// When it all begins, in milliseconds since 1970.
 const BEGIN_MS: u64 = 1_795_236_122_952;
 
-fn entry(message_type: MessageType, seq: u64) -> Message {
+fn entry(record_type: RecordType, seq: u64) -> Message {
     let session = format!("{:08x}", (seq % SESSIONS).wrapping_mul(0x9e37_79b9));
-    let mut msg = Message::new(message_type, format!("user{}", seq % SESSIONS))
+    let mut msg = Message::of(record_type, format!("user{}", seq % SESSIONS))
         .with_id(format!("{session}-{}", seq / SESSIONS))
         .in_room("lobby");
     msg.session = Some(session);
@@ -217,8 +214,7 @@ fn order(c: &mut Criterion) {
     let registration = Registration { since: BEGIN_MS, ..Registration::default() };
     for _ in 0..SESSIONS {
         seq += 1;
-        storage
-            .apply_entry(&entry(MessageType::ClientJoin, seq).with_content(&registration).into());
+        storage.apply_entry(&entry(RecordType::ClientJoin, seq).with_content(&registration).into());
     }
     group.throughput(Throughput::Elements(1));
     group.bench_function("apply a CHAT of 256 sessions", |b| {
@@ -227,8 +223,8 @@ fn order(c: &mut Criterion) {
             for round in (0..rounds).step_by(ENTRIES as usize) {
                 let chats = (0..ENTRIES.min(rounds - round)).map(|_| {
                     seq += 1;
-                    let mut chat = entry(MessageType::Chat, seq);
-                    chat.content = Content::Text(words(seq));
+                    let mut chat = entry(RecordType::Chat, seq);
+                    chat.content = words(seq).into();
                     chat.into()
                 });
                 let chats: Vec<Entry> = chats.collect();

@@ -24,9 +24,9 @@ use roundtable::client::{Operator, QueryError, fetch_status};
 use roundtable::config::key_file::{create_key, given_key};
 use roundtable::domain::Key;
 use roundtable::domain::checked::NUMBER_MAX;
-use roundtable::domain::content::{AccountContent, ClusterStatus};
 use roundtable::error::StartError;
 use roundtable::network::tls::ClientTls;
+use roundtable::protocol::content::{AccountContent, ClusterStatus};
 
 use crate::testkit::process::{self, PORT_IS_TAKEN, STARTS_MAX, Server};
 

@@ -1,4 +1,4 @@
-//! `roundtable export --all` and `--room`: writes an [archive](crate::domain::content::archive), one message at a time.
+//! `roundtable export --all` and `--room`: writes an [archive](crate::protocol::content::archive), one message at a time.
 //!
 //! It gets its own name only when it is whole.
 
@@ -20,14 +20,14 @@ use super::Outcome;
 use super::output::say;
 use super::restore::ExportOptions;
 use crate::domain::Index;
-use crate::domain::content::archive::{
+use crate::domain::ids::partners;
+use crate::error::StartError;
+use crate::protocol::content::archive::{
     ArchivedFile, ArchivedMessage, ArchivedQuote, EMOJI, FORMAT, MANIFEST, MESSAGES, Manifest,
     PEOPLE, ROOMS, TIMERS,
 };
-use crate::domain::content::media_of;
-use crate::domain::content::resolve::Prefer;
-use crate::domain::ids::partners;
-use crate::error::StartError;
+use crate::protocol::content::media_of;
+use crate::protocol::content::resolve::Prefer;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::archive::{Archivist, Markers};
 use crate::storage::uploads::FileId;

@@ -7,10 +7,10 @@ use super::output::{json_line, note, show};
 use super::render::{columns, local};
 use crate::client::status_query::ask;
 use crate::config::options::choice;
-use crate::domain::content::audit::{AuditPage, AuditRequest};
 use crate::domain::visible::visible_lines;
-use crate::domain::{Kind, Message};
 use crate::error::StartError;
+use crate::protocol::Request;
+use crate::protocol::content::audit::{AuditPage, AuditRequest};
 
 /// The options of `roundtable audit`.
 #[derive(clap::Args, Clone, Debug)]
@@ -30,7 +30,7 @@ pub(super) fn run(args: &AuditArgs) -> Result<Outcome, StartError> {
     let mut asked =
         AuditRequest { name: args.name.clone().unwrap_or_default(), ..AuditRequest::default() };
     loop {
-        let question = Message::of(Kind::Audit, "").with_id("audit").with_content(&asked);
+        let question = Request::Audit(asked.clone()).with_id("audit");
         let page: AuditPage = servers.ask(|address, tls| ask(address, &question, tls))?;
         records.extend(page.records);
         asked.before = page.next;

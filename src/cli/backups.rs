@@ -22,11 +22,12 @@ use crate::client::status_query::ask;
 use crate::config::key_file::given_key;
 use crate::config::options::choice;
 use crate::config::stores::{BucketSettings, Place};
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::operation::{Order, Ordered, Progress, Skip, Task};
+use crate::domain::ClusterId;
 use crate::domain::visible::visible;
-use crate::domain::{Cause, ClusterId, Kind, Message};
 use crate::error::StartError;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::operation::{Order, Ordered, Progress, Skip, Task};
+use crate::protocol::{Cause, Request};
 use crate::server::plans::take_over::inheritance;
 use crate::storage::objects::generations::Backups;
 
@@ -132,7 +133,7 @@ fn try_restore(args: &RestoreArgs, options: &SourceOptions) -> Result<(), StartE
 
 /// Takes over what the chat `original` has owned, if there is anything.
 pub(super) fn take_over_all(original: ClusterId, connect: &ConnectArgs) -> Result<(), StartError> {
-    let intent = crate::domain::content::plan::Intent::TakeOver { from: Some(original) };
+    let intent = crate::protocol::content::plan::Intent::TakeOver { from: Some(original) };
     if super::consequences::fetch_plan(&intent, &Servers::find(connect)?)?.obstacle.is_some() {
         Ok(())
     } else {
@@ -202,7 +203,7 @@ fn resume_settings(
 pub(super) fn begin_backup(servers: &Servers) -> bool {
     let order =
         Order { id: fastrand::Rng::new().u32(..), task: Task::BackUp { accepts_loss: false } };
-    let question = Message::of(Kind::Status, "").with_id("order").with_content(&order);
+    let question = Request::Order(order).with_id("order");
     let answers = super::explain::ask_everyone(servers.addresses.clone(), servers.tls.as_ref());
     let answered = answers.iter().filter(|answer| answer.status.is_ok());
     let begun = answered
@@ -213,7 +214,7 @@ pub(super) fn begin_backup(servers: &Servers) -> bool {
 /// Gives `task` to all `servers` at once, and returns how it has ended on each.
 pub(super) fn order(servers: &Servers, task: Task) -> Vec<Progress> {
     let order = Order { id: fastrand::Rng::new().u32(..), task };
-    let question = Message::of(Kind::Status, "").with_id("order").with_content(&order);
+    let question = Request::Order(order).with_id("order");
     let mut all = vec![(Progress::Working, Instant::now()); servers.addresses.len()];
     loop {
         let each = all.iter_mut().zip(&servers.addresses);

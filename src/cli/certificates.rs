@@ -21,16 +21,17 @@ use crate::client::explain::certificates::{failed_order, span};
 use crate::client::status_query::ask;
 use crate::client::{QueryError, fetch_status};
 use crate::config::options::choice;
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::certificate::{
-    CertificateRequest, NameStatus, PEM_BYTES_MAX, Plan, public_name,
-};
-use crate::domain::content::settings::Text;
+use crate::domain::ClusterId;
+use crate::domain::SecretText;
 use crate::domain::input::address::TypedAddress;
 use crate::domain::visible::visible;
-use crate::domain::{ClusterId, Kind, Message};
 use crate::error::StartError;
 use crate::network::tls::inspection::inspect;
+use crate::protocol::Request;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::certificate::{
+    CertificateRequest, NameStatus, PEM_BYTES_MAX, Plan, public_name,
+};
 use crate::system::text::read_text;
 
 const HEADING: &str = "Public certificates";
@@ -169,7 +170,7 @@ pub(super) fn run(args: &CertificatesArgs) -> Result<Outcome, StartError> {
     let has_certificate = status.operation.acme.iter().any(|acme| !failed.contains(&&*acme.domain));
     match (new_chat_url(&status).filter(|_| has_certificate), request) {
         (Some(url), Some(CertificateRequest::Start(_))) => {
-            let wanted = [("chat-url".into(), Some(Text(url)))].into();
+            let wanted = [("chat-url".into(), Some(SecretText(url)))].into();
             Chat::find(servers, None)?.change(wanted, Consent::default(), Format::Text)?;
         }
         (Some(url), _) => {
@@ -214,7 +215,7 @@ fn find(connect: &ConnectArgs) -> Result<(Servers, ClusterStatus), StartError> {
 }
 
 pub(super) fn send(servers: &Servers, request: &CertificateRequest) -> Result<(), QueryError> {
-    let msg = Message::of(Kind::Certificate, "").with_id("certificate").with_content(request);
+    let msg = Request::Certificate(request.clone()).with_id("certificate");
     servers.ask(|address, tls| ask::<CertificateRequest>(address, &msg, tls)).map(drop)
 }
 

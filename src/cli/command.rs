@@ -3,9 +3,9 @@
 use jiff::{ToSpan, ZonedDateTime};
 
 use crate::client::Change;
-use crate::domain::content::{AccessChange, Away, Kick, Mode, ModeChange, Rename, TopicChange};
 use crate::domain::ids::Name;
 use crate::domain::input::{duration, keyword, name::new_user};
+use crate::protocol::content::{AccessChange, Away, Kick, Mode, ModeChange, Rename, TopicChange};
 
 /// A start time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -263,7 +263,8 @@ mod tests {
 
     #[test]
     fn no_bot_can_have_a_command_of_the_terminal() {
-        let reserved: Vec<_> = crate::domain::content::bots::BUILT_IN_COMMANDS.split(' ').collect();
+        let reserved: Vec<_> =
+            crate::protocol::content::bots::BUILT_IN_COMMANDS.split(' ').collect();
         let named = HELP.split_whitespace().filter_map(|word| word.strip_prefix('/'));
         for name in named.filter(|name| name.bytes().all(|byte| byte.is_ascii_lowercase())) {
             assert!(reserved.contains(&name), "/{name}");

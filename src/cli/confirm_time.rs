@@ -9,12 +9,12 @@ use super::render::local;
 use crate::client::explain::clocks::describe;
 use crate::client::fetch_status;
 use crate::client::status_query::ask;
-use crate::domain::content::audit::{AuditPage, AuditRequest};
-use crate::domain::content::operation::ClockJump;
 use crate::domain::timestamp::is_jump;
 use crate::domain::visible::visible;
-use crate::domain::{Kind, Message};
 use crate::error::StartError;
+use crate::protocol::Request;
+use crate::protocol::content::audit::{AuditPage, AuditRequest};
+use crate::protocol::content::operation::ClockJump;
 
 /// The options of `roundtable confirm-time`.
 #[derive(clap::Args, Clone, Debug)]
@@ -53,7 +53,7 @@ fn plan_of(jump: &ClockJump) -> Plan {
 
 fn confirm(time_ms: u64, servers: &Servers) -> Result<Outcome, StartError> {
     let request = AuditRequest { confirmed_ms: Some(time_ms), ..AuditRequest::default() };
-    let msg = Message::of(Kind::Audit, "").with_id("confirm-time").with_content(&request);
+    let msg = Request::Audit(request).with_id("confirm-time");
     // The server that answers has applied the confirmation.
     let status = servers.ask(|address, tls| {
         ask::<AuditPage>(address, &msg, tls).and_then(|_| fetch_status(address, "", tls))

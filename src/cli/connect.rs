@@ -16,14 +16,15 @@ use super::{complain, password, warn};
 use crate::client::address_login::user_of_address;
 use crate::client::discovery::discover;
 pub(super) use crate::client::servers::Servers;
-use crate::client::{ChatClient, ClientSettings, Operator, Password, fetch_status_of_room};
+use crate::client::{ChatClient, ClientSettings, Operator, fetch_status_of_room};
 use crate::config;
 use crate::domain::ClusterName;
-use crate::domain::content::mail::Email;
-use crate::domain::content::{ClusterStatus, Release};
+use crate::domain::SecretText;
+use crate::domain::email::Email;
 use crate::domain::input::name::{is_converted, readable};
 use crate::error::StartError;
 use crate::network::UDPHandler;
+use crate::protocol::content::{ClusterStatus, Release};
 use crate::system::threads::Threads;
 
 /// Why a client does not send its password to a server that it found by discovery.
@@ -174,7 +175,7 @@ pub(super) fn client(args: &ClientOptions, is_terminal: bool) -> Result<ChatClie
             return Err(StartError::Usage("--change-password needs a terminal".into()));
         }
         let old = given.map_or_else(|| password::asked(&args.name), Ok)?;
-        let new = Some(Password::new(password::chosen(&args.name, None)?));
+        let new = Some(SecretText::new(password::chosen(&args.name, None)?));
         return connected(Some(old), new).inspect(|_| say!("* your password is changed"));
     }
     let typed = args.typed_name.trim();
@@ -196,7 +197,7 @@ pub(super) fn client(args: &ClientOptions, is_terminal: bool) -> Result<ChatClie
         Err(StartError::NewPasswordNeeded(reason)) if io::stdin().is_terminal() => {
             complain(&reason);
             let chosen = password::chosen(&args.name, None)?;
-            connected(given, Some(Password::new(chosen)))
+            connected(given, Some(SecretText::new(chosen)))
         }
         other => other,
     }
@@ -204,8 +205,8 @@ pub(super) fn client(args: &ClientOptions, is_terminal: bool) -> Result<ChatClie
 
 fn connected(
     args: &ClientOptions,
-    password: Option<Password>,
-    new_password: Option<Password>,
+    password: Option<SecretText>,
+    new_password: Option<SecretText>,
     is_terminal: bool,
 ) -> Result<ChatClient, StartError> {
     let servers = Servers::locate(&args.connect)?;

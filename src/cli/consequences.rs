@@ -17,13 +17,13 @@ use super::connect::Servers;
 use super::output::note;
 use super::{Outcome, warn};
 use crate::client::status_query::ask;
-use crate::domain::content::audit::{AuditPage, AuditRequest};
-pub(super) use crate::domain::content::plan::Plan;
-use crate::domain::content::plan::{Intent, PlanAnswer, PlanRequest};
 use crate::domain::input::yes_or_no;
 use crate::domain::visible::visible;
-use crate::domain::{Kind, Message};
 use crate::error::StartError;
+use crate::protocol::Request;
+use crate::protocol::content::audit::{AuditPage, AuditRequest};
+pub(super) use crate::protocol::content::plan::Plan;
+use crate::protocol::content::plan::{Intent, PlanAnswer, PlanRequest};
 use crate::server::plans;
 
 pub(super) mod table;
@@ -60,7 +60,7 @@ impl Consent {
 /// The command computes a plan only in place of a server that does not answer, or does not reach another site.
 pub(super) fn fetch_plan(intent: &Intent, servers: &Servers) -> Result<Plan, StartError> {
     let request = PlanRequest { intent: intent.clone() };
-    let question = Message::of(Kind::Status, "").with_id("plan").with_content(&request);
+    let question = Request::Plan(request).with_id("plan");
     let answer = servers.ask(|address, tls| ask::<PlanAnswer>(address, &question, tls));
     let mut plan = match answer.ok().and_then(|answer| answer.plan) {
         None => plans::make(intent, servers)?,
@@ -123,7 +123,7 @@ fn agrees() -> bool {
 
 fn record(loss: &str, servers: &Servers) {
     let request = AuditRequest { accepted: loss.into(), ..AuditRequest::default() };
-    let msg = Message::of(Kind::Audit, "").with_id("accepted").with_content(&request);
+    let msg = Request::Audit(request).with_id("accepted");
     if let Err(error) = servers.ask(|address, tls| ask::<AuditPage>(address, &msg, tls)) {
         warn(&format!("the audit trail lacks this consequence: {error}"));
     }

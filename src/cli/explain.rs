@@ -15,11 +15,11 @@ use crate::client::explain::{
 pub(super) use crate::client::servers::ask_everyone;
 use crate::client::{ChatClient, fetch_status};
 use crate::domain::ClusterName;
-use crate::domain::content::ClusterStatus;
 use crate::domain::visible::visible;
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
 use crate::network::tls::inspection::inspect;
+use crate::protocol::content::ClusterStatus;
 
 mod chat_address;
 

@@ -4,10 +4,10 @@ use super::Outcome;
 use super::args::ConnectArgs;
 use super::connect::{Servers, failure, operator};
 use crate::config::options::choice;
-use crate::domain::content::login::LoginRequest;
 use crate::domain::ids::Name;
 use crate::domain::input::name;
 use crate::error::StartError;
+use crate::protocol::content::login::LoginRequest;
 
 /// The options of `roundtable factor`.
 #[derive(clap::Args, Clone, Debug)]

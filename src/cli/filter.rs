@@ -24,7 +24,7 @@ use super::{Outcome, interrupted};
 use crate::client::{ChatClient, ClientEvent, Delivery, SendError};
 use crate::domain::visible::visible;
 use crate::error::StartError;
-use crate::system::text::Utf8;
+use crate::system::text::as_utf8;
 use crate::system::threads::Threads;
 
 /// The most unacknowledged messages that are listed.
@@ -44,7 +44,7 @@ pub(crate) fn pipe(client: Arc<ChatClient>, options: ClientOptions) -> Result<Ou
     let unit = if options.one_message { Unit::Whole } else { Unit::Line };
     let threads = Threads::new("cli");
     let interrupted = interrupted()?;
-    let input = BufReader::new(Utf8::new(io::stdin()));
+    let input = BufReader::new(io::stdin());
     let output = BufWriter::new(io::stdout());
     drive(client, options, (input, unit), output, io::stderr(), &threads, interrupted)
 }
@@ -105,11 +105,15 @@ pub(crate) fn drive(
 fn send_input(
     client: &ChatClient,
     room: &str,
-    mut input: impl BufRead,
+    input: impl BufRead,
     unit: Unit,
     bytes_max: usize,
     report: &Sender<Input>,
 ) {
+    let unreadable = |error: io::Error| {
+        let _ = report.send(Input::Skipped(format!("cannot read the input: {error}")));
+    };
+    let mut input = as_utf8(input).map_err(unreadable).unwrap_or_else(|()| Box::new(io::empty()));
     let mut sent = 0;
     for number in 1_u64.. {
         let line = match unit {
@@ -131,7 +135,7 @@ fn send_input(
             Ok(Line::NotText) => "it is not UTF-8".into(),
             Ok(Line::End) => break,
             Err(error) => {
-                let _ = report.send(Input::Skipped(format!("cannot read the input: {error}")));
+                unreadable(error);
                 break;
             }
         };
@@ -319,7 +323,7 @@ impl<O: Write, N: Write> Filter<'_, O, N> {
     fn name_unacknowledged(&mut self) {
         let left = self.client.unacknowledged();
         for chat in left.iter().take(NAMED_MAX) {
-            let text: String = chat.text.chars().take(60).collect();
+            let text: String = chat.text.source().chars().take(60).collect();
             self.fail(&format!("not acknowledged: {} {text:?}", chat.message_id));
         }
         if let Some(more) = left.len().checked_sub(NAMED_MAX).filter(|more| *more > 0) {

@@ -17,8 +17,7 @@ use super::consequences::Consent;
 use super::output::{note_down, say, show};
 use super::{Outcome, page_link, user};
 use crate::config::outbound::OutboundSettings;
-use crate::domain::content::mail::Email;
-use crate::domain::content::plan::Plan;
+use crate::domain::email::Email;
 use crate::domain::ids::Name;
 use crate::domain::outbound::Outbound;
 use crate::domain::visible::visible_lines;
@@ -26,6 +25,7 @@ use crate::error::StartError;
 use crate::import::records::{Export, ImportError};
 use crate::import::slack::Fetcher;
 use crate::import::{self, Imported, Link, Options, Stage};
+use crate::protocol::content::plan::Plan;
 
 const EXAMPLES: &str = "\
 Examples:

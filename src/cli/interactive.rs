@@ -40,11 +40,11 @@ use super::window::Window;
 use super::{Outcome, complain, on_signal};
 use crate::client::session::Found;
 use crate::client::{ChatClient, ClientEvent, Delivery, Question};
-use crate::domain::content::{AccessChange, AccountContent, SearchRequest};
 use crate::domain::ids::{Name, conversation, partners};
 use crate::domain::visible::visible_lines;
-use crate::domain::{ChatText, Kind};
 use crate::error::StartError;
+use crate::protocol::content::{AccessChange, AccountContent, SearchRequest};
+use crate::protocol::{Draft, Request};
 use crate::system::threads::Threads;
 
 /// After this time without an acknowledgement, the user is informed.
@@ -234,7 +234,7 @@ impl TerminalClient {
             ("who", _) => room().map(|room| self.window.lock().show_members(&room))?,
             ("msg", _) => self.talk_to(argument)?,
             ("me", "") => return Err("no text given; use /me TEXT".into()),
-            ("me", _) => self.send(&ChatText::action_of(argument), &here()?)?,
+            ("me", _) => self.send(Draft::action(argument).post().source(), &here()?)?,
             ("topic", "") => {
                 here()?;
                 let topic = self.window.lock().topic().map_or_default(String::from);
@@ -456,15 +456,19 @@ impl TerminalClient {
         self.run_errands();
         let mut complete = self.client.wait_acknowledged(LEAVE_LIMIT);
         for request in self.client.unanswered() {
-            use Kind::{Create, Edit, Follow, Invite, Person, React, Room};
-            if let kind @ (Create | Edit | Follow | Invite | Person | React | Room) = request.kind()
+            use Request::{Create, Edit, Follow, Invite, Person, React, Room};
+            if let Create(_) | Edit(_) | Follow(_) | Invite(_) | Person(_) | React(_) | Room(_) =
+                request.content
             {
-                complain(&format!("not acknowledged: a request of the type {kind}"));
+                complain(&format!(
+                    "not acknowledged: a request of the type {}",
+                    request.type_name()
+                ));
                 complete = false;
             }
         }
         for chat in self.client.unacknowledged() {
-            let text: String = chat.text.chars().take(60).collect();
+            let text: String = chat.text.source().chars().take(60).collect();
             complain(&format!("not acknowledged: {text:?}"));
         }
         threads.stop();

@@ -9,10 +9,10 @@ use super::output::{note, say};
 use super::{Outcome, compose};
 use crate::client::fetch_status;
 use crate::domain::Key;
-use crate::domain::content::Liveness;
 use crate::domain::visible::visible;
 use crate::error::StartError;
 use crate::network::tls::{Authority, Fingerprint};
+use crate::protocol::content::Liveness;
 use crate::server::Design;
 
 /// The options of `roundtable invite`.

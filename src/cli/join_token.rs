@@ -13,12 +13,13 @@ use crate::client::fetch_status;
 use crate::client::status_query::ask;
 use crate::config::is_loopback;
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::enrolment::{Enrolment, Shared};
 use crate::domain::input::trim;
-use crate::domain::{Address, Key, Kind, Message, NodeId, Token};
+use crate::domain::{Address, Key, NodeId, Token};
 use crate::error::StartError;
 use crate::network::tls::{Authority, ClientTls, Fingerprint, Trust};
+use crate::protocol::Request;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::enrolment::{Enrolment, Shared};
 
 /// How long a token is valid by default.
 pub(super) const LASTS: Duration = Duration::from_secs(3600);
@@ -57,15 +58,12 @@ pub(super) fn no_tls(error: std::io::Error) -> StartError {
     StartError::Other(format!("cannot use TLS: {error}"))
 }
 
-fn message(content: &Enrolment) -> Message {
-    Message::of(Kind::Enrol, "").with_id("enrol").with_content(content)
-}
-
 impl JoinToken {
     /// Makes a new one valid at `servers`.
     pub(super) fn issue(servers: &Servers, key: &Key, lasts: Duration) -> Result<Self, StartError> {
         let (secret, lasts_ms) = (random_token()?, lasts.as_millis().min(NUMBER_MAX.into()) as u64);
-        let request = message(&Enrolment::Issue { id: secret.id(), lasts_ms });
+        let request =
+            Request::Enrol(Enrolment::Issue { id: secret.id(), lasts_ms }).with_id("enrol");
         let status = servers.ask(|address, tls| {
             ask::<Enrolment>(address, &request, tls)?;
             fetch_status(address, "", tls)
@@ -105,11 +103,12 @@ impl JoinToken {
         id: &NodeId,
         attempt: &Token,
     ) -> Result<(Key, Shared), QueryError> {
-        let request = message(&Enrolment::Redeem {
-            token: self.secret.reveal(),
+        let request = Request::Enrol(Enrolment::Redeem {
+            token: self.secret.reveal().into(),
             attempt: attempt.reveal(),
             server: id.clone(),
-        });
+        })
+        .with_id("enrol");
         let admitted = match servers.ask(|address, tls| ask(address, &request, tls))? {
             Enrolment::Admitted { key, settings } => key.parse().ok().zip(Some(settings)),
             _ => None,

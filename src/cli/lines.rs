@@ -11,7 +11,7 @@ pub enum Line {
     Text(String),
     /// Longer than the limit, and skipped.
     TooLong,
-    /// Not UTF-8, and skipped.
+    /// Not UTF-8, and skipped. A NUL counts as that: it shows UTF-16 without a byte order mark.
     NotText,
     /// The input has ended.
     End,
@@ -34,7 +34,7 @@ pub fn read_line(input: &mut impl BufRead, bytes_max: usize) -> io::Result<Line>
     if bytes.len() > bytes_max {
         return Ok(Line::TooLong);
     }
-    let text = str::from_utf8(&bytes);
+    let text = str::from_utf8(&bytes).ok().filter(|text| !text.contains('\0'));
     Ok(text.map_or(Line::NotText, |text| Line::Text(text.trim_start_matches(BOM).into())))
 }
 
@@ -78,6 +78,7 @@ mod tests {
     fn a_line_over_the_limit_is_skipped_and_the_next_one_is_read() {
         let lines = all(b"12345\n123456\n1234567890\n\xff\xfe\nok\n", 5);
         let expected = [text("12345"), Line::TooLong, Line::TooLong, Line::NotText, text("ok")];
+        assert_eq!(all(b"o\0k\0", 5), [Line::NotText]);
         assert_eq!(lines, expected);
         assert_eq!(all(b"1234567890", 5), [Line::TooLong]);
     }

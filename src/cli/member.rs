@@ -16,10 +16,11 @@ use super::render::columns;
 use super::status::names;
 use super::{Outcome, complain, warn};
 use crate::client::{Operator, QueryError, fetch_status};
-use crate::domain::content::{MemberContent, MemberList, MemberRole, MemberStatus};
+use crate::domain::NodeId;
 use crate::domain::visible::visible_lines;
-use crate::domain::{Cause, NodeId};
 use crate::error::StartError;
+use crate::protocol::Cause;
+use crate::protocol::content::{MemberContent, MemberList, MemberRole, MemberStatus};
 
 /// How often the command polls.
 const LOOK: Duration = Duration::from_millis(200);
@@ -52,7 +53,7 @@ pub fn run(command: MemberCommand, args: &MemberArgs) -> Result<Outcome, StartEr
                 waiting.wait_for(&refusal.reason)
             }
             Err(QueryError::Refused(refusal))
-                if refusal.cause() == Cause::NotConnected && Instant::now() < started_by =>
+                if refusal.cause == Cause::NotConnected && Instant::now() < started_by =>
             {
                 sleep(LOOK);
                 Ok(())
@@ -211,7 +212,7 @@ pub fn table(list: &MemberList) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::MemberStatus;
+    use crate::protocol::content::MemberStatus;
 
     fn list(roles: &[(&str, MemberRole)]) -> MemberList {
         let member = |(id, role): &(&str, MemberRole)| MemberStatus {

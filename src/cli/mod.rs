@@ -74,9 +74,9 @@ use signal_hook::iterator::Signals;
 
 use crate::config::key_file::given_key;
 use crate::config::{self, key_file};
-use crate::domain::content::resolve::Prefer;
 use crate::domain::visible::visible_lines;
 use crate::error::StartError;
+use crate::protocol::content::resolve::Prefer;
 use crate::storage::{OldKey, change_key};
 use crate::system::logging;
 use crate::system::threads::Threads;

@@ -8,11 +8,11 @@ use super::connect::Servers;
 use super::warn;
 use crate::client::status_query::ask;
 use crate::client::{ChatClient, QueryError};
-use crate::domain::Message;
-use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::{LOBBY, Name};
 use crate::domain::input::name::{room, user};
 use crate::error::StartError;
+use crate::protocol::content::resolve::{Prefer, Resolve, Resolved, Sought};
+use crate::protocol::{FromEvent, Request};
 
 /// How long a client waits to learn its first room.
 const ANSWER_LIMIT: Duration = Duration::from_secs(30);
@@ -26,7 +26,7 @@ pub(super) fn find_account(
     if Name::is_valid(typed) || user(typed).as_ref() != Ok(name) {
         return Ok(());
     }
-    let found = resolve(&Resolve::one(Sought::Person, typed, Prefer::Title), servers)?;
+    let found = resolve(Resolve::one(Sought::Person, typed, Prefer::Title), servers)?;
     replace(name, typed, found.unwrap_or_default()).map(drop)
 }
 
@@ -36,8 +36,8 @@ pub(super) fn account_in(
     name: &Name,
     typed: &str,
 ) -> Result<Name, StartError> {
-    use crate::domain::content::resolve::only;
     use crate::domain::input::name::is_converted;
+    use crate::protocol::content::resolve::only;
     if !is_converted(typed, name) || user(typed).as_ref() != Ok(name) {
         return Ok(name.clone());
     }
@@ -48,19 +48,19 @@ pub(super) fn account_in(
 /// Whether `@name` mentions a named group.
 pub(super) fn is_group(name: &Name, servers: &Servers) -> Result<bool, StartError> {
     // The answer has groups and the bearers of display names, but never an account for its own user name.
-    let found = resolve(&Resolve::one(Sought::Mention, name, Prefer::Id), servers)?;
+    let found = resolve(Resolve::one(Sought::Mention, name, Prefer::Id), servers)?;
     Ok(found.unwrap_or_default().found.iter().any(|meaning| meaning.ids == [name.as_str()]))
 }
 
 /// Whether the last account with this name was removed.
 pub(super) fn was_removed(name: &Name, servers: &Servers) -> Result<bool, StartError> {
-    let found = resolve(&Resolve::one(Sought::Person, name, Prefer::Id), servers)?;
+    let found = resolve(Resolve::one(Sought::Person, name, Prefer::Id), servers)?;
     Ok(found.unwrap_or_default().found.iter().any(|meaning| meaning.was_removed))
 }
 
 /// The answer to an operator's `question`. `None` if it is refused.
-fn resolve(question: &Message, servers: &Servers) -> Result<Option<Resolved>, StartError> {
-    let question = question.clone().with_id("resolve");
+fn resolve(question: Request, servers: &Servers) -> Result<Option<Resolved>, StartError> {
+    let question = question.with_id("resolve");
     match servers.ask(|address, tls| ask(address, &question, tls)) {
         // The server also refuses the command, which then says why.
         Err(QueryError::Refused(refusal)) if !refusal.retryable => Ok(None),
@@ -70,7 +70,7 @@ fn resolve(question: &Message, servers: &Servers) -> Result<Option<Resolved>, St
 
 /// Replaces `name` by the id of the room that `typed` means to an operator.
 pub(super) fn find_room(name: &mut Name, typed: &str, servers: &Servers) -> Result<(), StartError> {
-    let found = resolve(&Resolve::one(Sought::Room, typed, Prefer::Title), servers)?;
+    let found = resolve(Resolve::one(Sought::Room, typed, Prefer::Title), servers)?;
     replace(name, typed, found.unwrap_or_default()).map(drop)
 }
 
@@ -80,7 +80,7 @@ pub(super) fn find_known_room(
     typed: &str,
     servers: &Servers,
 ) -> Result<(), StartError> {
-    let found = resolve(&Resolve::one(Sought::Room, typed, Prefer::Title), servers)?;
+    let found = resolve(Resolve::one(Sought::Room, typed, Prefer::Title), servers)?;
     if let Some(found) = found
         && !replace(name, typed, found)?
         && name.as_str() != LOBBY
@@ -102,10 +102,10 @@ pub(super) fn find_first_room(
     if args.takes_any_room() || room(typed).as_ref() != Ok(&args.room) {
         return Ok(());
     }
-    let reply = |question: Message| client.exchange(question, ANSWER_LIMIT).ok().flatten();
+    let reply = |question: Request| client.exchange(question.into(), ANSWER_LIMIT).ok().flatten();
     let question = (client.design() != "ring").then(|| Resolve::one(Sought::Room, typed, prefer));
     let found: Option<Resolved> =
-        question.and_then(reply).and_then(|it| it.ok()?.content.parse().ok());
+        question.and_then(reply).and_then(|reply| Resolved::from_event(reply.ok()?.content));
     let given = args.room.clone();
     if found.is_none() && client.has_password() && client.design() != "ring" {
         return Err(StartError::Other(format!(

@@ -1,18 +1,18 @@
 //! Reads passwords from a file, the environment, standard input or a prompt. They never come from the command line,
 //! which every user of the machine can read.
 
-use std::io::{BufReader, IsTerminal};
+use std::io::IsTerminal;
 use std::path::Path;
 
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 
 use super::lines::{Line, read_line};
 use super::output::show;
-use crate::client::Password;
+use crate::domain::SecretText;
 use crate::domain::input::BOM;
 use crate::domain::secret::{needs_exact_form, password_fault};
 use crate::error::StartError;
-use crate::system::text::{Utf8, decode, read_bytes};
+use crate::system::text::{as_utf8, decode, read_bytes};
 
 /// The environment variable for the password.
 pub(super) const VARIABLE: &str = "ROUNDTABLE_PASSWORD";
@@ -20,12 +20,12 @@ pub(super) const VARIABLE: &str = "ROUNDTABLE_PASSWORD";
 const BYTES_MAX: usize = 1024 * 1024;
 
 /// The password from the first line of `file`, or from the environment. `None` when neither is given.
-pub(super) fn given(file: Option<&Path>) -> Result<Option<Password>, StartError> {
+pub(super) fn given(file: Option<&Path>) -> Result<Option<SecretText>, StartError> {
     let Some(path) = file else {
         let set = std::env::var(VARIABLE).ok().filter(|password| !password.is_empty());
-        return Ok(set.map(Password::new));
+        return Ok(set.map(SecretText::new));
     };
-    first_line(path).map(|line| Some(Password::new(line)))
+    first_line(path).map(|line| Some(SecretText::new(line)))
 }
 
 /// The first line as it stands, even with a byte order mark: an existing password may have been set with it. The servers ignore it otherwise.
@@ -43,8 +43,8 @@ fn first_line(path: &Path) -> Result<String, StartError> {
 }
 
 /// Asks for the password at the terminal, without showing what is typed.
-pub(super) fn asked(name: &str) -> Result<Password, StartError> {
-    typed(&format!("password of {name}: ")).map(Password::new)
+pub(super) fn asked(name: &str) -> Result<SecretText, StartError> {
+    typed(&format!("password of {name}: ")).map(SecretText::new)
 }
 
 /// A new password for `name`: from the first line of `file` or of standard input, or typed twice at the terminal.
@@ -79,11 +79,11 @@ pub(super) fn chosen(name: &str, file: Option<&Path>) -> Result<String, StartErr
 /// The first line of standard input.
 fn piped() -> Result<String, StartError> {
     let refuse = |why: &str| StartError::Usage(format!("the password on standard input {why}"));
-    match read_line(&mut BufReader::new(Utf8::new(std::io::stdin())), BYTES_MAX) {
+    match as_utf8(std::io::stdin()).and_then(|mut input| read_line(&mut input, BYTES_MAX)) {
         Ok(Line::Text(line)) => Ok(line),
         Ok(Line::End) => Ok(String::new()),
         Ok(Line::TooLong) => Err(refuse("is too long")),
-        Ok(Line::NotText) => Err(refuse("is not text in UTF-8 or UTF-16")),
+        Ok(Line::NotText) => Err(refuse("is not text in UTF-8")),
         Err(error) => Err(StartError::Other(format!("cannot read standard input: {error}"))),
     }
 }
@@ -117,7 +117,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("password");
         std::fs::write(&path, "open sesame\r\nmore\n").unwrap();
-        assert_eq!(given(Some(&path)).unwrap(), Some(Password::new("open sesame")));
+        assert_eq!(given(Some(&path)).unwrap(), Some(SecretText::new("open sesame")));
         std::fs::write(&path, "\n").unwrap();
         let error = given(Some(&path)).unwrap_err().to_string();
         assert!(error.ends_with("its first line is empty; write the password there"), "{error}");

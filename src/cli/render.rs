@@ -9,14 +9,14 @@ use unicode_width::UnicodeWidthStr;
 
 use super::markdown::{CODE, with_codes};
 use crate::client::{Change, ClientEvent, Delivery};
-use crate::domain::content::{Away, Kick, Mode, ModeChange, Rename, Rule, TopicChange};
 use crate::domain::formatting::{
     BOLD, Colour, Format, ITALIC, STRUCK_OUT, UNDERLINE, pieces, unformatted, without_ansi,
 };
 use crate::domain::mentions::exact;
 pub use crate::domain::plural::counted;
 use crate::domain::visible::{visible, visible_lines};
-use crate::domain::{ChatText, TextKind};
+use crate::protocol::content::{Away, Kick, Mode, ModeChange, Rename, Rule, TopicChange};
+use crate::protocol::{Post, TextKind};
 
 /// Whether the output has colours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -75,12 +75,15 @@ fn ansi_of(format: Format) -> String {
     toggles.map(|(_, ansi)| ansi).chain(colour).collect::<Vec<_>>().join(";")
 }
 
-/// What the sender of `text` does, or what it says.
-pub(super) fn told(text: &str) -> (Option<Cow<'_, str>>, &str) {
-    let said = ChatText::parse(text);
+/// What the sender of `post` does, or what it says.
+pub(super) fn told(post: &Post) -> (Option<Cow<'_, str>>, &str) {
     // An invitation is shown as it is.
-    let text = if said.kind == TextKind::Invite { text.trim_matches('\u{1}') } else { said.text };
-    (said.action(), text)
+    let text = if post.kind() == TextKind::Invite {
+        post.source().trim_matches('\u{1}')
+    } else {
+        post.text()
+    };
+    (post.action(), text)
 }
 
 /// `[room] name: text`.
@@ -285,7 +288,7 @@ mod tests {
     use super::*;
 
     fn delivery_for_terminal(delivery: &Delivery, reader: &str, style: Style) -> String {
-        let mentions = is_mention(&delivery.text, reader);
+        let mentions = is_mention(delivery.text.source(), reader);
         message_line(delivery, None, &visible(&delivery.sender), mentions, style)
     }
 

@@ -13,15 +13,16 @@ use super::source::Source;
 use super::{Outcome, warn};
 use crate::config::key_file::given_key;
 use crate::config::options::number;
-use crate::domain::content::MembersContent;
-use crate::domain::content::ancestry::Lineage;
-use crate::domain::content::machines::Machines;
-use crate::domain::content::operation::Original;
-use crate::domain::content::settings::Values;
 use crate::domain::ids::Name;
 use crate::domain::input::{name, trim};
-use crate::domain::{Address, Key, Kind, NodeId};
+use crate::domain::{Address, Key, NodeId};
 use crate::error::StartError;
+use crate::protocol::RecordType;
+use crate::protocol::content::MembersContent;
+use crate::protocol::content::ancestry::Lineage;
+use crate::protocol::content::machines::Machines;
+use crate::protocol::content::operation::Original;
+use crate::protocol::content::settings::Values;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::export::Exporter;
 use crate::server::replicated_log::Withdrawal;
@@ -272,7 +273,9 @@ pub(super) fn restore_log(
     let mut stored = Stored { node_id: node_id.clone(), ..log.replace_log_of(stored) };
     stored.records.extend(lineage.map(|lineage| lineage.to_record()));
     // The records of votes say whose log it is. No other server of the old cluster will count them.
-    for vote in stored.records.iter_mut().filter(|it| it.kind() == Kind::RequestVote) {
+    for vote in
+        stored.records.iter_mut().filter(|record| record.record_type() == RecordType::RequestVote)
+    {
         vote.sender_id = node_id.to_string();
     }
     let verified = stored.write(&args.to, key)?;
@@ -315,8 +318,9 @@ pub(super) fn addresses_in(stored: &Stored) -> BTreeSet<String> {
 /// The founders and the current members in `stored`. A founder that has moved is listed with both addresses.
 pub(super) fn members_in(stored: &Stored) -> Vec<(NodeId, Address)> {
     let mut addresses = Vec::from_iter(Machines::latest(&stored.records).addresses);
-    for record in stored.records.iter().filter(|record| record.kind() == Kind::Members) {
-        if let Ok(MembersContent::Valid { members }) = record.content.parse() {
+    for record in stored.records.iter().filter(|record| record.record_type() == RecordType::Members)
+    {
+        if let Some(MembersContent::Valid { members }) = record.members_note() {
             addresses.extend(members.voters.into_iter().map(|(id, voter)| (id, voter.address)));
         }
     }

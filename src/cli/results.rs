@@ -2,11 +2,11 @@
 
 use super::render::{Style, counted, local, plain, told};
 use crate::client::session::Found;
-use crate::domain::Message;
-use crate::domain::content::SearchPage;
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::partner;
 use crate::domain::visible::visible;
+use crate::protocol::content::SearchPage;
+use crate::protocol::{Message, Post};
 
 /// The most characters that are shown before the first mark of a long text.
 const BEFORE: usize = 40;
@@ -71,7 +71,7 @@ fn line(chat: &Message, marks: &[(usize, usize)], reader: &str, style: Style) ->
         .map_or_else(|| format!("#{}", chat.room_id), |other| format!("@{other}"));
     let head = style.paint("2", &format!("{time} {}", visible(&room)));
     let name = style.paint("1", &visible(&chat.sender_id));
-    let edged = with_edges(chat.content.text(), marks);
+    let edged = Post::from(with_edges(chat.post().source(), marks));
     let (does, says) = told(&edged);
     let (star, colon) = if does.is_some() { ("* ", "") } else { ("", ":") };
     let shown = cut(&unformatted(does.as_deref().unwrap_or(says)));

@@ -16,13 +16,14 @@ use crate::client::explain::settings::{moved_retentions, waiting};
 use crate::config::ServerSettings;
 use crate::config::options::choice;
 use crate::domain::NodeId;
-use crate::domain::content::settings::{
-    NONE, RETENTION, Report, Row, Source, Text, WORDS_FOR_NONE, is_secret,
-};
+use crate::domain::SecretText;
 use crate::domain::input::keyword;
 use crate::domain::input::secret_file;
 use crate::domain::visible::{visible, visible_lines};
 use crate::error::StartError;
+use crate::protocol::content::settings::{
+    NONE, RETENTION, Report, Row, Source, WORDS_FOR_NONE, is_secret,
+};
 use crate::system::text::read_text;
 
 mod change;
@@ -166,7 +167,7 @@ fn pairs(words: &[String], known: &[&str]) -> Result<Wanted, StartError> {
             text = secret_in(&name, &text)
                 .map_err(|error| refuse(&format!("takes a file with the secret: {error}")))?;
         }
-        if wanted.insert(name.clone(), Some(Text(text))).is_some() {
+        if wanted.insert(name.clone(), Some(SecretText(text))).is_some() {
             return Err(refuse("is given twice; separate the items of a list with commas"));
         }
     }

@@ -25,15 +25,16 @@ use crate::client::{Operator, QueryError, fetch_status};
 use crate::config::given::Given;
 use crate::config::key_file::{given_key, random_key};
 use crate::config::stores::StoreSettings;
-use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
-use crate::domain::content::{AccountContent, ClusterStatus, NewLogin, NewToken, Role};
+use crate::domain::Key;
 use crate::domain::ids::Name;
 use crate::domain::input::address::web_url;
 use crate::domain::input::name;
 use crate::domain::visible::visible;
-use crate::domain::{Cause, Key};
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
+use crate::protocol::Cause;
+use crate::protocol::content::resolve::{Prefer, Resolve, Resolved, Sought};
+use crate::protocol::content::{AccountContent, ClusterStatus, NewLogin, NewToken, Role};
 
 mod changes;
 mod copies;
@@ -328,7 +329,7 @@ fn start(install: &Installation, key: &Key) -> Result<Servers, StartError> {
 /// Ends a wait for a server whose chat was recovered elsewhere.
 fn must_be_current(status: &ClusterStatus) -> Result<(), QueryError> {
     let successor = status.operation.successor.as_ref();
-    successor.map_or(Ok(()), |successor| Err(refused("SUPERSEDED", &successor.reason())))
+    successor.map_or(Ok(()), |successor| Err(refused("SUPERSEDED".into(), &successor.reason())))
 }
 
 /// Waits until the server takes clients.
@@ -339,7 +340,7 @@ fn await_clients(own: &Servers) -> Result<ClusterStatus, QueryError> {
         if let Some((Cause::Removed, reason)) = status.obstacle()
             && status.leader.is_none()
         {
-            return Err(refused("REMOVED", reason));
+            return Err(refused("REMOVED".into(), reason));
         }
         must_be_current(&status)?;
         let Some(reason) = &status.not_ready else { return Ok(status) };

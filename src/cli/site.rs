@@ -19,11 +19,11 @@ use crate::server::chat_state::sites::directory::Class;
 
 use crate::config::options::choice;
 use crate::domain::Address;
-use crate::domain::content::sites::{SitesStatus, Standing};
 use crate::domain::ids::Name;
 use crate::domain::input::address::{SERVER_PORT, TypedAddress};
 use crate::domain::input::name;
 use crate::error::StartError;
+use crate::protocol::content::sites::{SitesStatus, Standing};
 use crate::server::plans::neighbour::order;
 use crate::server::replicated_log::sites::orders::Order;
 

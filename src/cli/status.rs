@@ -9,16 +9,17 @@ use super::output::{json_line, say, show};
 use super::render::{columns, counted, local};
 use crate::client::explain::upgrade;
 use crate::client::{QueryError, fetch_status, fetch_status_of_room};
-use crate::domain::content::operation::Operation;
-use crate::domain::content::sites::{LinkStatus, SitesStatus};
-use crate::domain::content::{
+use crate::domain::NodeId;
+use crate::domain::visible::visible;
+use crate::error::StartError;
+use crate::network::tls::ClientTls;
+use crate::protocol::content::operation::Operation;
+use crate::protocol::content::sites::{LinkStatus, SitesStatus};
+use crate::protocol::content::{
     ClusterStatus, Lateness, Limit, Limits, Liveness, LoginStatus, OrderStatus, Release,
     RoomStatus, Statistics,
 };
-use crate::domain::visible::visible;
-use crate::domain::{ErrorReply, NodeId};
-use crate::error::StartError;
-use crate::network::tls::ClientTls;
+use crate::protocol::{Code, Refusal};
 
 /// The most pages of rooms that are fetched. If there are more, the status says where they begin.
 const PAGES_MAX: usize = 1000;
@@ -69,10 +70,9 @@ fn as_wanted(status: &ClusterStatus, wanted: Check) -> Result<String, QueryError
     match (wanted, &status.not_ready) {
         (Check::Alive, _) => Ok(format!("{node} answers")),
         (Check::Ready, None) => Ok(format!("{node} accepts clients")),
-        (Check::Ready, Some(why)) => Err(QueryError::Refused(ErrorReply::new(
-            "NOT_READY",
+        (Check::Ready, Some(why)) => Err(QueryError::Refused(Refusal::new(
+            Code::NotReady,
             format!("{node} accepts no clients: {why}"),
-            true,
         ))),
     }
 }
@@ -284,7 +284,7 @@ fn members(names: &[String], more: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::{RoomStatistics, ServerStatus, TimeState};
+    use crate::protocol::content::{RoomStatistics, ServerStatus, TimeState};
 
     #[test]
     fn a_status_is_a_head_and_two_aligned_tables() {

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::config::ServerSettings;
-use crate::domain::content::AccountContent;
+use crate::protocol::content::AccountContent;
 use clap::{CommandFactory, Parser};
 
 fn cli(words: &str) -> Result<Command, clap::Error> {

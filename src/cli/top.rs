@@ -12,9 +12,9 @@ use super::output::show;
 use super::render::columns;
 use super::{Outcome, interrupted};
 use crate::client::explain::{ServerAnswer, diagnose};
-use crate::domain::content::ClusterStatus;
 use crate::domain::visible::visible;
 use crate::error::StartError;
+use crate::protocol::content::ClusterStatus;
 
 /// The time between two tables.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -72,7 +72,7 @@ fn table(answers: &[ServerAnswer], before: &[ServerAnswer], seconds: f64) -> Str
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::{Limit, StorageStatus};
+    use crate::protocol::content::{Limit, StorageStatus};
 
     #[test]
     fn a_table_has_rates_and_what_a_server_lacks() {

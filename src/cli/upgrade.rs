@@ -6,11 +6,11 @@ use super::connect::Servers;
 use super::consequences::{Consent, Plan};
 use super::output::say;
 use crate::client::status_query::ask;
-use crate::domain::content::Release;
-use crate::domain::content::operation::Operation;
-use crate::domain::content::upgrade::UpgradeStatus;
-use crate::domain::{Kind, Message};
 use crate::error::StartError;
+use crate::protocol::Request;
+use crate::protocol::content::Release;
+use crate::protocol::content::operation::Operation;
+use crate::protocol::content::upgrade::UpgradeStatus;
 
 /// The commands of `roundtable upgrade`.
 #[derive(clap::Subcommand, Clone, Debug)]
@@ -36,8 +36,8 @@ pub(super) fn run(command: &UpgradeCommand) -> Result<Outcome, StartError> {
         return Err(StartError::Other(format!("nothing was changed: {obstacle}")));
     }
     plan_of(upgrade).carry_out(*consent, &servers, || {
-        let request = Message::of(Kind::FinishUpgrade, "").with_id("finish");
-        servers.ask(|address, tls| ask::<serde::de::IgnoredAny>(address, &request, tls))?;
+        let request = Request::FinishUpgrade.with_id("finish");
+        servers.ask(|address, tls| ask::<()>(address, &request, tls))?;
         say!("The upgrade to {} is finished.", upgrade.version);
         if status.operation.sites.is_some() {
             say!("Each other site follows within seconds; roundtable status shows that there.");

@@ -20,17 +20,17 @@ use super::output::{json_line, note, show};
 use super::page_link::page_at;
 use super::render::{columns, local};
 use super::{Outcome, names, page_link, text_of, warn};
-use crate::client::status_query::{list_accounts, set_display_name};
+use crate::client::status_query::{list_accounts, restricted, set_display_name};
 use crate::client::{ChatClient, QueryError, fetch_status};
 use crate::domain::Token;
-use crate::domain::content::{
-    AccountContent, AccountStatus, Naming, NewLogin, NewToken, TokenStatus,
-};
 use crate::domain::ids::Name;
 use crate::domain::input::name::{has_uncertain_reading, new_user};
 use crate::domain::visible::{visible, visible_lines};
-use crate::domain::webhook::Listed;
 use crate::error::StartError;
+use crate::protocol::content::webhook::Listed;
+use crate::protocol::content::{
+    AccountContent, AccountStatus, Naming, NewLogin, NewToken, TokenStatus,
+};
 
 /// How long an invitation is valid.
 pub(super) const INVITATION_MS: u64 = 7 * 24 * 60 * 60 * 1000;
@@ -108,7 +108,7 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
         let answer = servers.ask(|address, tls| {
             address.clone_into(&mut asked);
             if has_role && args.is_restricted {
-                return operator.restrict(address, &order.request, tls);
+                return operator.change_account(address, restricted(order.request.clone()), tls);
             }
             operator.accounts(address, &order.request, tls)
         });
@@ -315,7 +315,7 @@ fn order(
         if invite {
             return Ok::<_, StartError>(NewLogin::Invitation(token(Some(INVITATION_MS))));
         }
-        Ok(NewLogin::Verifier(verifier(name)?))
+        Ok(NewLogin::Verifier(verifier(name)?.into()))
     };
     let about = match &what {
         AccountCommand::Add { name, invite: true, .. }
@@ -419,7 +419,7 @@ fn token_text(token: &TokenStatus) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::Role;
+    use crate::protocol::content::Role;
 
     #[test]
     fn an_admin_types_what_an_operator_writes_in_the_shell() {

@@ -21,7 +21,7 @@ use super::typed_line::command_in;
 use crate::client::{Change, ClientEvent, Delivery, Question};
 use crate::domain::ids::partners;
 use crate::domain::visible::visible;
-use crate::domain::{ChatText, Message};
+use crate::protocol::{Message, Request};
 use account::Account;
 use people::Directory;
 use quotations::Paused;
@@ -41,7 +41,7 @@ const NAMES_MAX: usize = 1000;
 /// Something that the client does for the window.
 #[derive(Debug)]
 pub(super) enum Errand {
-    Ask(Box<Message>),
+    Ask(Box<Message<Request>>),
     Question(Question),
     /// Joins a room, with this many messages of its history.
     Join(String, u32),
@@ -176,8 +176,8 @@ impl Window {
     pub(super) fn lines_of(&mut self, event: &ClientEvent) -> String {
         match event {
             ClientEvent::Delivered(delivery) => return self.deliver(delivery),
-            ClientEvent::Notice(it, _) => return self.lines_of_notice(it).unwrap_or_default(),
-            ClientEvent::Answer(answer, _) => {
+            ClientEvent::Notice(notice) => return self.lines_of_notice(notice).unwrap_or_default(),
+            ClientEvent::Answer(answer) => {
                 let lines = self.lines_of_answer((**answer).clone());
                 return lines.unwrap_or_else(|error| self.remark(&refusal(error)));
             }
@@ -287,8 +287,7 @@ impl Window {
             unread.pop_front();
         }
         let is_first = unread.len() == 1;
-        let mut tags = ChatText::parse(&delivery.text).tags.split(';');
-        if tags.next() == Some(ChatText::REMINDER) && *sender == self.username {
+        if delivery.text.is_reminder() && *sender == self.username {
             return self.line("* reminder: ", delivery);
         }
         let (title, way) = (self.title(room), self.way_to(room));
@@ -310,7 +309,7 @@ impl Window {
 
     /// Whether `delivery` calls for the user. In a muted room only `@name` does.
     fn is_mentioned(&self, delivery: &Delivery) -> bool {
-        let text = ChatText::parse(&delivery.text).text;
+        let text = delivery.text.text();
         let named = self.people.mentions_of(&self.username, text);
         if self.account.is_muted(&delivery.room) {
             return named.contains(&self.username);
@@ -390,7 +389,7 @@ impl Window {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::{ListedRoom, Rename, RoomList};
+    use crate::protocol::content::{ListedRoom, Rename, RoomList};
 
     const MINUTE_MS: u64 = 60_000;
     const NOON_MS: u64 = 20_000 * 24 * 60 * MINUTE_MS + 12 * 60 * MINUTE_MS;

@@ -1,19 +1,12 @@
 //! Finds the user name for a login with an e-mail address.
 
-use serde::Deserialize;
-
-use super::Password;
-use super::status_query::{QueryError, connected, is_safe, wait_for};
-use crate::domain::content::ClientJoin;
-use crate::domain::content::mail::Email;
-use crate::domain::{Kind, Message};
+use super::status_query::{QueryError, connected, exchange, is_safe};
+use crate::domain::SecretText;
+use crate::domain::email::Email;
 use crate::network::tls::ClientTls;
-
-/// The field of a welcome that names the account.
-#[derive(Deserialize)]
-struct NamedWelcome {
-    user: Option<String>,
-}
+use crate::protocol::content::login::SessionRequest;
+use crate::protocol::content::{ClientJoin, Welcome};
+use crate::protocol::{Code, Message, Refusal, Request};
 
 /// The user whom `email` and `password` log in at `server`, by a login that ends at once. `None` if they log nobody in, or if the
 /// connection is not safe for a password.
@@ -21,23 +14,20 @@ pub(crate) fn user_of_address(
     server: &str,
     tls: Option<&ClientTls>,
     email: &Email,
-    password: &Password,
+    password: &SecretText,
 ) -> Result<Option<String>, QueryError> {
     connected(server, tls, |conn| {
         if !is_safe(conn) {
             return Ok(None);
         }
-        let join = ClientJoin { password: Some(password.text().into()), ..ClientJoin::default() };
-        conn.send(
-            &Message::of(Kind::ClientJoin, email.as_str()).with_id("address").with_content(&join),
-        );
-        match wait_for(conn, Kind::Ack) {
-            Err(QueryError::Refused(refusal))
-                if ["WRONG_PASSWORD", "INVALID_NAME"].contains(&&*refusal.code) =>
-            {
-                Ok(None)
-            }
-            welcome => Ok(welcome?.content.parse().ok().and_then(|named: NamedWelcome| named.user)),
+        let join = ClientJoin { password: Some(password.clone()), ..ClientJoin::default() };
+        let join = Request::ClientJoin(SessionRequest { join, ..SessionRequest::default() }.into());
+        match exchange::<Welcome>(conn, &Message::new(email.as_str(), join).with_id("address")) {
+            Err(QueryError::Refused(Refusal {
+                code: Code::WrongPassword | Code::InvalidName,
+                ..
+            })) => Ok(None),
+            welcome => Ok(welcome?.user),
         }
     })
 }

@@ -1,17 +1,17 @@
 //! Notices and the answers to requests, read from their messages.
 
-use serde::de::DeserializeOwned;
-
 use super::event::{ClientEvent, Delivery};
-use crate::domain::content::bots::{BotCommands, CommandStep};
-use crate::domain::content::home::HomeAnswer;
-use crate::domain::content::quotation::{Quotation, QuotationRequest};
-use crate::domain::content::reach::Reach;
-use crate::domain::content::{
-    Create, ErrorContent, FilePath, Follow, HistoryPage, InboxPage, InboxRequest, People,
-    PeopleRequest, RoomList, ThreadRequest, Update,
+use crate::domain::Index;
+use crate::protocol::content::bots::{BotCommands, CommandStep};
+use crate::protocol::content::home::HomeAnswer;
+use crate::protocol::content::quotation::Quotation;
+use crate::protocol::content::reach::Reach;
+use crate::protocol::content::resolve::ResolveRequest;
+use crate::protocol::content::{
+    Create, FilePath, Follow, HistoryPage, InboxPage, InboxRequest, People, PeopleRequest,
+    RoomList, ThreadRequest, Update,
 };
-use crate::domain::{Index, Kind, Message};
+use crate::protocol::{Event, FromEvent, Message, Post, Refusal, Request};
 
 /// What a server tells only the clients that accept it.
 #[derive(Clone, Debug, PartialEq)]
@@ -29,12 +29,12 @@ pub(crate) enum Notice {
     },
     RoomsChanged,
     PeopleChanged,
-    /// Of another type, or invalid.
+    /// Of another type.
     Other,
 }
 
 /// What a request has brought, or its refusal.
-pub(crate) type Reply<T> = Result<T, ErrorContent>;
+pub(crate) type Reply<T> = Result<T, Refusal>;
 
 /// What was asked, and the reply.
 #[derive(Clone, Debug, PartialEq)]
@@ -63,66 +63,62 @@ pub(crate) enum Answer {
     Commands(Reply<BotCommands>),
     /// The caller has waited for the reply, and has it.
     Awaited,
+    /// A read marker was moved, or that was refused.
+    Marker,
+    /// A change that the user does not see otherwise.
+    Changed(Reply<()>),
     /// A request of another type.
-    Done(Kind, Reply<()>),
+    Done(Reply<()>),
 }
-
-/// A request and its answer, as they were sent.
-pub(crate) type Exchange = (Message, Reply<Message>);
 
 impl ClientEvent {
     /// The event for the notice `msg` to the user `reader`.
-    pub(crate) fn of_notice(msg: Message, reader: &str) -> Self {
-        let notice = match msg.kind() {
-            Kind::Update => msg.content.parse().map_or(Notice::Other, |update| {
-                Notice::Updated(Delivery::of(&msg, reader, false), update)
-            }),
-            Kind::Typing => {
-                Notice::Typing { room: msg.room_id.clone(), name: msg.sender_id.clone() }
+    pub(crate) fn of_notice(msg: Message<Event>, reader: &str) -> Self {
+        let subject = Delivery::with_post(&msg, Post::default(), reader, false);
+        let notice = match msg.content {
+            Event::Update(update) => Notice::Updated(subject, update),
+            Event::Typing(_) => Notice::Typing { room: msg.room_id, name: msg.sender_id },
+            Event::Command(CommandStep::Reply { text, .. }) if !text.is_empty() => {
+                Notice::CommandReply { bot: msg.sender_id, text }
             }
-            Kind::Command
-                if let Ok(CommandStep::Reply { text, .. }) = msg.content.parse()
-                    && !text.is_empty() =>
-            {
-                Notice::CommandReply { bot: msg.sender_id.clone(), text }
-            }
-            Kind::Rooms => Notice::RoomsChanged,
-            Kind::People => Notice::PeopleChanged,
+            Event::RoomsChanged => Notice::RoomsChanged,
+            Event::PeopleChanged(_) => Notice::PeopleChanged,
             _ => Notice::Other,
         };
-        Self::Notice(notice.into(), msg.into())
+        Self::Notice(notice.into())
     }
 
-    /// The event for what a server has `sent` in answer to `request`.
-    pub(crate) fn of_answer(request: Message, sent: Reply<Message>) -> Self {
-        let (room, reply) = (request.room_id.clone(), sent.as_ref().map_err(Clone::clone));
-        let answer = match request.kind() {
-            Kind::People => Answer::People(content(&request), reply.map(content)),
-            Kind::Rooms => Answer::Rooms(reply.map(content)),
-            Kind::Directory => Answer::Directory(reply.map(content)),
-            Kind::Roster => Answer::Roster(room, reply.map(content)),
-            Kind::Inbox => Answer::Inbox(content(&request), reply.map(content)),
-            Kind::Thread => Answer::Thread(room, content(&request), reply.map(content)),
-            Kind::Marked => Answer::Marked(room, reply.map(content)),
-            Kind::Follow => Answer::Followed(room, content(&request), reply.map(drop)),
-            Kind::Create => Answer::Created(
-                room.is_empty().then(|| content(&request)),
-                reply.map(|ack| ack.room_id.clone()),
-            ),
-            Kind::Resolve if !room.is_empty() => Answer::Reach(reply.map(content)),
-            Kind::Quotation => Answer::Quotation(
-                content::<QuotationRequest>(&request).quoted_by,
-                reply.map(content),
-            ),
-            Kind::Home => Answer::Commands(reply.map(|msg| content::<HomeAnswer>(msg).commands)),
-            Kind::Upload | Kind::Download => Answer::Path(reply.map(content)),
-            kind => Answer::Done(kind, reply.map(drop)),
+    /// The event for the `reply` to `request`.
+    pub(crate) fn of_answer(request: Message<Request>, reply: Reply<Message<Event>>) -> Self {
+        use Request as R;
+        let room = request.room_id;
+        let answer = match request.content {
+            R::People(asked) => Answer::People(asked, reply.map(content)),
+            R::Rooms(_) => Answer::Rooms(reply.map(content)),
+            R::Directory(_) => Answer::Directory(reply.map(content)),
+            R::Roster(_) => Answer::Roster(room, reply.map(content)),
+            R::Inbox(asked) => Answer::Inbox(asked, reply.map(content)),
+            R::Thread(asked) => Answer::Thread(room, asked, reply.map(content)),
+            R::Marked(_) => Answer::Marked(room, reply.map(content)),
+            R::Follow(follow) => Answer::Followed(room, follow, reply.map(drop)),
+            R::Create(create) => {
+                Answer::Created(room.is_empty().then_some(create), reply.map(|ack| ack.room_id))
+            }
+            R::Resolve(ResolveRequest::Mentions(_)) => Answer::Reach(reply.map(content)),
+            R::Quotation(asked) => Answer::Quotation(asked.quoted_by, reply.map(content)),
+            R::Home(_) => Answer::Commands(reply.map(|msg| content::<HomeAnswer>(msg).commands)),
+            R::Upload(_) | R::Download(_) => Answer::Path(reply.map(content)),
+            R::Read(_) | R::ReadThread(_) => Answer::Marker,
+            R::Invite(_) | R::Person(_) | R::Room(_) | R::Mark(_) | R::Profile(_) => {
+                Answer::Changed(reply.map(drop))
+            }
+            _ => Answer::Done(reply.map(drop)),
         };
-        Self::Answer(answer.into(), (request, sent).into())
+        Self::Answer(answer.into())
     }
 }
 
-/// The content of `msg`; the default if it is invalid.
-fn content<T: DeserializeOwned + Default>(msg: &Message) -> T {
-    msg.content.parse().unwrap_or_default()
+/// The content of `msg`; the default if it has none.
+fn content<T: FromEvent + Default>(msg: Message<Event>) -> T {
+    T::from_event(msg.content).unwrap_or_default()
 }

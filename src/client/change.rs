@@ -1,7 +1,7 @@
 //! Changes that users make to rooms, and to what others know of them.
 
-use crate::domain::content::{Away, Kick, Mode, ReadMarker, Rename, TopicChange};
-use crate::domain::{Content, Kind, Message};
+use crate::protocol::content::{Away, Kick, Mode, ReadMarker, ReadPosition, Rename, TopicChange};
+use crate::protocol::{Event, Request};
 
 /// A change, as a request and as news from others.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,29 +21,28 @@ pub enum Change {
 }
 
 impl Change {
-    /// The change in a message of a server. `None` if it has none, or is invalid.
-    pub(super) fn of(msg: &Message) -> Option<Self> {
-        let content = &msg.content;
-        match msg.kind() {
-            Kind::Topic => content.parse().map(Self::Topic).ok(),
-            Kind::Mode => content.parse().map(Self::Mode).ok(),
-            Kind::Kick => content.parse().map(Self::Kick).ok(),
-            Kind::Away => content.parse().map(Self::Away).ok(),
-            Kind::Read => content.parse().map(Self::Read).ok(),
-            Kind::Rename => content.parse().map(Self::Rename).ok(),
-            _ => None,
-        }
+    /// The change that `event` reports, if any.
+    pub(super) fn of(event: &Event) -> Option<Self> {
+        Some(match event {
+            Event::Topic(change) => Self::Topic(change.clone()),
+            Event::Mode(change) => Self::Mode(change.clone()),
+            Event::Kick(change) => Self::Kick(change.clone()),
+            Event::Away(change) => Self::Away(change.clone()),
+            Event::Read(read) => Self::Read(ReadMarker { until: read.until }),
+            Event::Rename(change) => Self::Rename(change.clone()),
+            _ => return None,
+        })
     }
 
-    /// The type and the content of the request.
-    pub(super) fn to_parts(&self) -> (Kind, Content) {
+    /// The request that makes it.
+    pub(super) fn into_request(self) -> Request {
         match self {
-            Self::Topic(change) => (Kind::Topic, Content::object(change)),
-            Self::Mode(change) => (Kind::Mode, Content::object(change)),
-            Self::Kick(change) => (Kind::Kick, Content::object(change)),
-            Self::Away(change) => (Kind::Away, Content::object(change)),
-            Self::Read(change) => (Kind::Read, Content::object(change)),
-            Self::Rename(change) => (Kind::Rename, Content::object(change)),
+            Self::Topic(change) => Request::Topic(change),
+            Self::Mode(change) => Request::Mode(change),
+            Self::Kick(change) => Request::Kick(change),
+            Self::Away(change) => Request::Away(change),
+            Self::Read(ReadMarker { until }) => Request::Read(ReadPosition { until, up_to: None }),
+            Self::Rename(change) => Request::Rename(change),
         }
     }
 }

@@ -29,18 +29,19 @@ use super::discovery::discover;
 use super::event::ClientEvent;
 use super::keeper;
 use super::outbox::{Outbox, Said};
-use super::session::identity::Password;
 use super::session::outstanding::Unacked;
 use super::session::{Question, Session};
 use super::shared::{Inner, State, flush};
+use crate::domain::SecretText;
 use crate::domain::checked::DEFAULT_CLUSTER;
-use crate::domain::content::{SearchRequest, ServerAddress};
 use crate::domain::ids::Name;
-use crate::domain::{Kind, Message, Secret, VectorClock};
+use crate::domain::{Secret, VectorClock};
 use crate::error::StartError;
 use crate::network::framing;
 use crate::network::tls::ClientTls;
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection, UDPHandler};
+use crate::protocol::content::{SearchRequest, ServerAddress};
+use crate::protocol::{Code, Envelope, Message, Request};
 use crate::system::threads::Threads;
 
 /// The most messages that may await their acknowledgement. [`ChatClient::send_message`] blocks at this limit.
@@ -64,9 +65,9 @@ pub struct ClientSettings {
     /// The longest message that is sent, in bytes on the wire. The client refuses longer ones.
     pub frame_bytes_max: usize,
     /// The password of the user's account, or one of its tokens (designs `sequencer` and `raft`).
-    pub password: Option<Password>,
+    pub password: Option<SecretText>,
     /// The password that the user has chosen, if `password` is an invitation.
-    pub new_password: Option<Password>,
+    pub new_password: Option<SecretText>,
     /// Whom the client trusts. `None` means connections without TLS.
     pub tls: Option<ClientTls>,
     /// Whether the client may connect to other machines without TLS. Everyone on the way can then read the messages and the password.
@@ -226,11 +227,11 @@ impl ChatClient {
         let stopped = |_| Err(StartError::Other("the client was stopped".into()));
         let answer = answer.recv().unwrap_or_else(stopped);
         let refusal = self.inner.state.lock().session.refusal.clone();
-        match (answer, refusal.as_str()) {
-            (Err(StartError::Other(reason)), "PASSWORD_NEEDED") => {
+        match (answer, refusal) {
+            (Err(StartError::Other(reason)), Some(Code::PasswordNeeded)) => {
                 Err(StartError::PasswordNeeded(reason))
             }
-            (Err(StartError::Other(reason)), "CHOOSE_PASSWORD") => {
+            (Err(StartError::Other(reason)), Some(Code::ChoosePassword)) => {
                 Err(StartError::NewPasswordNeeded(reason))
             }
             (other, _) => other,
@@ -239,7 +240,7 @@ impl ChatClient {
 
     /// Whether the servers have refused the name and the password of its start.
     pub(crate) fn had_wrong_password(&self) -> bool {
-        self.inner.state.lock().session.refusal == "WRONG_PASSWORD"
+        self.inner.state.lock().session.refusal == Some(Code::WrongPassword)
     }
 
     /// Asks for servers by broadcast on the UDP port `port`; any host can reply. `callback` gets the live servers of
@@ -317,9 +318,8 @@ impl ChatClient {
         if content.len() * 6 + 1024 <= bytes_max {
             return Ok(());
         }
-        let mut chat = Message::of(Kind::Chat, self.username()).in_room(room_id);
-        chat.message_id = "0".repeat(53);
-        chat.content = content.into();
+        let chat = Message::new(self.username(), Request::Chat(content.into()));
+        let chat = chat.in_room(room_id).with_id("0".repeat(53));
         match chat.serialize().len() {
             bytes if bytes > bytes_max => Err(SendError::TooLong { bytes, bytes_max }),
             _ => Ok(()),
@@ -337,7 +337,7 @@ impl ChatClient {
     }
 
     /// Handles one message of the server. The reader thread calls this. It is public for tests and because of the class diagram.
-    pub fn receive_message(&self, msg: &Message) {
+    pub fn receive_message(&self, msg: Envelope) {
         if let Some(conn) = self.server_connection() {
             let _ = self.inner.receive_message(&conn, msg);
             conn.flush();

@@ -7,10 +7,11 @@ use std::time::{Duration, Instant};
 
 use log::debug;
 
-use crate::domain::content::{DiscoveryContent, ServerAddress};
-use crate::domain::sealed::opened;
-use crate::domain::{Key, Kind, Message};
+use crate::domain::Key;
 use crate::network::UDPHandler;
+use crate::protocol::content::{DiscoveryContent, ServerAddress};
+use crate::protocol::sealed::opened;
+use crate::protocol::{Envelope, Message};
 
 /// How long to wait for replies.
 const ANSWERS_LIMIT: Duration = Duration::from_secs(2);
@@ -34,9 +35,8 @@ pub(crate) fn discover(
     let padding = "-".repeat(ANSWER_BYTES_MAX);
     // Random, so that a recorded reply fits no other request.
     let question_id = format!("{:016x}", fastrand::Rng::new().u64(..));
-    let question = Message::of(Kind::Discovery, "")
-        .with_id(question_id.as_str())
-        .with_content(&DiscoveryContent::Client { cluster: name, padding });
+    let question = Message::new("", DiscoveryContent::Client { cluster: name, padding });
+    let question = question.with_id(&question_id).to_envelope();
     let deadline = Instant::now() + ANSWERS_LIMIT;
     let mut ask_next = Instant::now();
     loop {
@@ -61,13 +61,13 @@ pub(crate) fn discover(
 
 /// The servers in `answer`. `None` unless it replies to this request about `cluster` and, with a `key`, is proven.
 fn found(
-    answer: &Message,
+    answer: &Envelope,
     question_id: &str,
     cluster: &str,
     key: Option<&Key>,
 ) -> Option<Vec<ServerAddress>> {
-    let (msg, content, is_proven) = opened(key, answer)?;
-    let DiscoveryContent::Found { cluster: name, servers, .. } = content else { return None };
+    let (msg, is_proven) = opened(key, answer)?;
+    let DiscoveryContent::Found { cluster: name, servers, .. } = msg.content else { return None };
     let is_reply = *name == *cluster && msg.message_id == question_id;
     (is_reply && (is_proven || key.is_none())).then_some(servers)
 }
@@ -75,7 +75,7 @@ fn found(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::sealed::sealed;
+    use crate::protocol::sealed::sealed;
 
     #[test]
     fn only_answers_to_the_own_question_count_and_with_a_key_only_proven_ones() {
@@ -86,12 +86,13 @@ mod tests {
             leader: None,
             rooms: Vec::new(),
         };
-        let answer = Message::of(Kind::Discovery, "n1").with_id("q").with_content(&content);
+        let reply = Message::new("n1", content).with_id("q");
+        let answer = reply.to_envelope();
         assert_eq!(found(&answer, "q", "blue", None), Some(vec![server.clone()]));
         assert_eq!(found(&answer, "q", "red", None), None);
         assert_eq!(found(&answer, "another", "blue", None), None);
         let question = DiscoveryContent::Client { cluster: "blue".into(), padding: String::new() };
-        let question = Message::of(Kind::Discovery, "").with_id("q").with_content(&question);
+        let question = Message::new("", question).with_id("q").to_envelope();
         assert_eq!(
             found(&question, "q", "blue", None),
             None,
@@ -99,7 +100,7 @@ mod tests {
         );
         let key = Key::new([7; 32]);
         assert_eq!(found(&answer, "q", "blue", Some(&key)), None);
-        let proven = sealed(Some(&key), answer);
+        let proven = sealed(Some(&key), &reply);
         for reader in [Some(&key), None] {
             assert_eq!(found(&proven, "q", "blue", reader), Some(vec![server.clone()]));
         }

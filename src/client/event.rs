@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use super::answer::{Answer, Exchange, Notice};
+use super::answer::{Answer, Notice};
 use super::change::Change;
 use super::session::Found;
-use crate::domain::content::{
+use crate::domain::Index;
+use crate::protocol::content::{
     AccountStatus, ClusterStatus, Position, RoomStatus, Statistics, Topic,
 };
-use crate::domain::{Index, Message};
+use crate::protocol::{Message, Post};
 
 /// Something that happened to a [`ChatClient`](super::ChatClient).
 #[derive(Clone, Debug, PartialEq)]
@@ -75,10 +76,10 @@ pub enum ClientEvent {
     Members { room: String, names: Vec<String>, notes: BTreeMap<String, String>, more: u64 },
     /// The answer to the latest search.
     Found(Box<Found>),
-    /// A notice of an accepted type, and the message that brought it.
-    Notice(Box<Notice>, Box<Message>),
-    /// The answer to a [`request`](super::ChatClient::request), and the messages that it was read from.
-    Answer(Box<Answer>, Box<Exchange>),
+    /// A notice of an accepted type.
+    Notice(Box<Notice>),
+    /// The answer to a [`request`](super::ChatClient::request).
+    Answer(Box<Answer>),
 }
 
 /// A delivered message. Serialises to a line of `--format json`.
@@ -92,9 +93,9 @@ pub struct Delivery {
     /// The sender's user name.
     #[serde(rename = "sender_id")]
     pub sender: String,
-    /// The text of the message.
+    /// The text of the message, with its tags.
     #[serde(rename = "content")]
-    pub text: String,
+    pub text: Post,
     /// The time at which a server stamped it, by that server's clock, in milliseconds since 1970.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timestamp: Option<u64>,
@@ -108,13 +109,18 @@ pub struct Delivery {
 }
 
 impl Delivery {
-    /// A message of an answer or a notice, as if it were delivered to `reader`.
+    /// A message of an answer, as if it were delivered to `reader`.
     pub(crate) fn of(chat: &Message, reader: &str, history: bool) -> Self {
+        Self::with_post(chat, chat.post().clone(), reader, history)
+    }
+
+    /// The same for the outer fields of `chat`, and `text`.
+    pub(super) fn with_post<C>(chat: &Message<C>, text: Post, reader: &str, history: bool) -> Self {
         Self {
             message_id: chat.message_id.clone(),
             room: chat.room_id.clone(),
             sender: chat.sender_id.clone(),
-            text: chat.content.text().into(),
+            text,
             timestamp: chat.timestamp,
             position: chat.seq.map(Position::Sequence),
             history,

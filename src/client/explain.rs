@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 
 use crate::domain::NodeId;
-use crate::domain::content::ClusterStatus;
+use crate::protocol::content::ClusterStatus;
 
 pub(crate) mod address;
 pub(crate) mod certificates;

@@ -46,5 +46,4 @@ pub(crate) use chat_client::SendError;
 pub use chat_client::{ChatClient, ClientSettings};
 pub use event::{ClientEvent, Delivery};
 pub use session::Question;
-pub use session::identity::Password;
 pub use status_query::{Operator, QueryError, fetch_status, fetch_status_of_room};

@@ -8,11 +8,11 @@ use crossbeam_channel::unbounded;
 
 use super::status_query::{QueryError, ask, fetch_status};
 use crate::client::explain::{NoStatus, ServerAnswer, still_to_ask};
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::settings::{SettingsAnswer, SettingsRequest};
-use crate::domain::{Kind, Message};
 use crate::network::host_names::pass_over;
 use crate::network::tls::{ClientTls, OtherCluster};
+use crate::protocol::Request;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::settings::{SettingsAnswer, SettingsRequest};
 use crate::system::threads::Threads;
 
 /// How long all answers together may take. The limit for each server is shorter.
@@ -70,7 +70,7 @@ impl Servers {
         at: Option<usize>,
         request: &SettingsRequest,
     ) -> Result<SettingsAnswer, QueryError> {
-        let question = Message::of(Kind::Settings, "").with_id("settings").with_content(request);
+        let question = Request::Settings(request.clone()).with_id("settings");
         let mut heard = Instant::now();
         loop {
             let answer = match at {

@@ -34,8 +34,9 @@ use std::time::{Duration, Instant};
 
 use super::addresses::Addresses;
 use super::event::ClientEvent;
-use crate::domain::content::{ClientJoin, SearchRequest};
-use crate::domain::{Kind, Message, Secret, VectorClock};
+use crate::domain::{Secret, VectorClock};
+use crate::protocol::content::{ClientHeartbeat, ClientJoin, JoinRoom, Leave, SearchRequest};
+use crate::protocol::{Code, Message, Request};
 use identity::Identity;
 use outstanding::{Outstanding, Unacked};
 pub use questions::Question;
@@ -48,10 +49,11 @@ use silence::{Owed, Silence, Verdict};
 const UNTOLD_MAX: Duration = Duration::from_secs(1);
 
 /// The result of an input.
-#[derive(Debug, Default, PartialEq)]
+#[derive(Debug, Default)]
+#[cfg_attr(test, derive(PartialEq))]
 pub struct Effects {
     /// The messages to send on the current connection, in order.
-    pub send: Vec<Message>,
+    pub send: Vec<Message<Request>>,
     /// The events for the user, in order.
     pub events: Vec<ClientEvent>,
     /// What to do with the connection.
@@ -59,7 +61,7 @@ pub struct Effects {
 }
 
 impl Effects {
-    fn send(messages: impl IntoIterator<Item = Message>) -> Self {
+    fn send(messages: impl IntoIterator<Item = Message<Request>>) -> Self {
         Self { send: messages.into_iter().collect(), ..Self::default() }
     }
 
@@ -97,9 +99,9 @@ enum Phase {
     Ended,
 }
 
-/// A request that awaits its answer.
+/// Why the session has sent a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Request {
+enum Purpose {
     Hello,
     Join(String, Past),
     Leave(String),
@@ -139,7 +141,8 @@ pub struct Session {
     identity: Identity,
     /// How long to wait before the next attempt, as the last server asked.
     pause: Option<Duration>,
-    requests: BTreeMap<String, Request>,
+    /// The session's own requests that await their answer, by id.
+    requests: BTreeMap<String, (Purpose, Request)>,
     request_count: u64,
     /// The latest search, until it is answered.
     search: Option<SearchRequest>,
@@ -166,8 +169,8 @@ pub struct Session {
     pub progressed: bool,
     /// The design of the cluster, such as `ring`. Empty before the first connection.
     pub design: String,
-    /// The code of the error with which a server refused the session for good. Empty if none did.
-    pub refusal: String,
+    /// The code of the error with which a server refused the session for good, if one did.
+    pub refusal: Option<Code>,
 }
 
 impl Session {
@@ -198,7 +201,7 @@ impl Session {
             chat_clock: chat_clock::ChatClock::default(),
             progressed: false,
             design: String::new(),
-            refusal: String::new(),
+            refusal: None,
         }
     }
 
@@ -242,9 +245,8 @@ impl Session {
         self.phase = Phase::Greeting(address.into());
         (self.silence, self.progressed) = (Some(Silence::new(now)), false);
         let join = ClientJoin { after: self.private.position(), ..self.identity.introduce() };
-        let join = self.passed.introduce(join);
-        let hello = self.request(Kind::ClientJoin, Request::Hello).with_content(&join);
-        Effects::send([hello])
+        let hello = Request::ClientJoin(self.passed.introduce(join).into());
+        Effects::send([self.request(hello, Purpose::Hello)])
     }
 
     /// Call when no connection to `address` was possible.
@@ -278,24 +280,24 @@ impl Session {
         self.outstanding.lost();
         events.extend(self.passed.lost());
         self.rooms.values_mut().for_each(RoomView::lost);
-        self.requests.retain(|id, request| match request {
-            Request::Ask(question) if question.is_sent_once() => {
+        self.requests.retain(|id, (purpose, _)| match purpose {
+            Purpose::Ask(question) if question.is_sent_once() => {
                 let reason =
                     "the connection was lost before the answer; the change may have been made";
                 events.push(questions::given_up(id.clone(), reason));
                 false
             }
-            Request::Ask(_) => true,
-            Request::Leave(room) => {
+            Purpose::Ask(_) => true,
+            Purpose::Leave(room) => {
                 // The connection is gone, and the room membership with it.
                 events.push(ClientEvent::Left { room: room.clone() });
                 false
             }
-            Request::Hello
-            | Request::Join(..)
-            | Request::Goodbye
-            | Request::Search
-            | Request::Probe => false,
+            Purpose::Hello
+            | Purpose::Join(..)
+            | Purpose::Goodbye
+            | Purpose::Search
+            | Purpose::Probe => false,
         });
         events
     }
@@ -306,7 +308,9 @@ impl Session {
         let verdict = self.silence.as_mut().map_or(Verdict::Wait, |it| it.tick(now, owed));
         let mut step = match verdict {
             Verdict::Wait => Effects::default(),
-            Verdict::Ask => Effects::send([self.request(Kind::Heartbeat, Request::Probe)]),
+            Verdict::Ask => Effects::send([
+                self.request(Request::Heartbeat(ClientHeartbeat::default()), Purpose::Probe)
+            ]),
             Verdict::Gone(silence) => {
                 let silent = format!("sent nothing for {} s", silence.as_secs());
                 self.move_because(&format!("the server {silent}"), |it| format!("{it} {silent}"))
@@ -324,7 +328,7 @@ impl Session {
 
     /// The answers that the server has not sent yet.
     fn owed(&self) -> Owed {
-        let asked = self.requests.values().any(|request| *request != Request::Probe);
+        let asked = self.requests.values().any(|(purpose, _)| *purpose != Purpose::Probe);
         if !asked && self.outstanding.is_empty() && self.unanswered().next().is_none() {
             return Owed::Nothing;
         }
@@ -344,9 +348,9 @@ impl Session {
         if !self.is_online() || joined == Some(false) {
             return Effects::default();
         }
-        let content = crate::domain::content::JoinRoom { history, ..Default::default() };
-        let join = self.request(Kind::JoinRoom, Request::Join(room.into(), past));
-        Effects::send([join.in_room(room).with_content(&content)])
+        let content = JoinRoom { history, ..JoinRoom::default() };
+        let join = self.request(Request::JoinRoom(content), Purpose::Join(room.into(), past));
+        Effects::send([join.in_room(room)])
     }
 
     /// Whether the user has joined `room`, or is joining it.
@@ -362,7 +366,7 @@ impl Session {
         if !self.is_online() {
             return Effects::tell([ClientEvent::Left { room: room.into() }]);
         }
-        let leave = self.request(Kind::LeaveRoom, Request::Leave(room.into()));
+        let leave = self.request(Request::LeaveRoom(Leave::default()), Purpose::Leave(room.into()));
         Effects::send([leave.in_room(room)])
     }
 
@@ -377,7 +381,7 @@ impl Session {
     /// Ends the session and informs the server. Otherwise the servers would reserve its name and memberships for a
     /// while, in case it returns.
     pub fn quit(&mut self) -> Effects {
-        let goodbye = self.request(Kind::ClientLeave, Request::Goodbye);
+        let goodbye = self.request(Request::ClientLeave(Leave::default()), Purpose::Goodbye);
         let step = Effects::send(self.is_online().then_some(goodbye));
         self.phase = Phase::Ended;
         step
@@ -401,11 +405,16 @@ impl Session {
         }
     }
 
-    /// Builds a message of `message_type` with a new id, and stores `request` under that id.
-    fn request(&mut self, message_type: Kind, request: Request) -> Message {
+    /// Builds the message of `request` with a new id, and stores the request under that id.
+    fn request(&mut self, request: Request, purpose: Purpose) -> Message<Request> {
         let id = self.next_request_id();
-        self.requests.insert(id.clone(), request);
-        Message::of(message_type, &self.username).with_id(id)
+        self.requests.insert(id.clone(), (purpose, request.clone()));
+        Message::new(&self.username, request).with_id(id)
+    }
+
+    /// Removes the request `id`, which is answered.
+    fn take_purpose(&mut self, id: &str) -> Option<Purpose> {
+        self.requests.remove(id).map(|(purpose, _)| purpose)
     }
 
     fn next_request_id(&mut self) -> String {
@@ -435,11 +444,10 @@ impl Session {
     }
 }
 
-fn chat_message(username: &str, chat: &Unacked) -> Message {
-    let mut message =
-        Message::of(Kind::Chat, username).with_id(&chat.message_id).in_room(&chat.room);
-    message.content = chat.text.as_str().into();
-    message
+fn chat_message(username: &str, chat: &Unacked) -> Message<Request> {
+    Message::new(username, Request::Chat(chat.text.clone()))
+        .with_id(&chat.message_id)
+        .in_room(&chat.room)
 }
 
 #[cfg(test)]

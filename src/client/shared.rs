@@ -17,9 +17,9 @@ use super::chat_client::{ClientSettings, OUTSTANDING_BYTES_MAX};
 use super::event::ClientEvent;
 use super::outbox::Outbox;
 use super::session::{Effects, Next, Session};
-use crate::domain::Message;
 use crate::network::outgoing::Overflow;
-use crate::network::{ConnectionManager, Received, TCPConnection, UDPHandler};
+use crate::network::{ConnectionManager, Inbound, Received, TCPConnection, UDPHandler};
+use crate::protocol::Envelope;
 use crate::system::threads::Threads;
 
 /// The limit of the send queue, in bytes: all outstanding messages, with every byte escaped.
@@ -161,9 +161,14 @@ impl Inner {
                 return ControlFlow::Break(());
             }
         };
-        // Skip an invalid frame. If it must end the connection, the reader does that.
-        for msg in batch.iter().filter_map(|frame| frame.to_message().ok()) {
-            self.receive_message(conn, &msg)?;
+        for frame in batch.iter() {
+            let msg = match frame {
+                Inbound::Message(msg) => msg.clone(),
+                Inbound::Chat(chat) => chat.to_message().to_envelope(),
+                // Skip an invalid frame. If it must end the connection, the reader does that.
+                Inbound::Fault(_) | Inbound::Request(_) => continue,
+            };
+            self.receive_message(conn, msg)?;
         }
         conn.flush();
         ControlFlow::Continue(())
@@ -173,7 +178,7 @@ impl Inner {
     pub(super) fn receive_message(
         &self,
         conn: &Arc<TCPConnection>,
-        msg: &Message,
+        msg: Envelope,
     ) -> ControlFlow<()> {
         let mut state = self.state.lock();
         if !is_present(&state, conn) {

@@ -3,19 +3,20 @@
 use std::io;
 use std::time::Duration;
 
-use serde::de::DeserializeOwned;
-
 use super::keeper::is_local;
-use crate::domain::content::{
-    AccountContent, ClusterStatus, MemberContent, MemberList, Naming, Position, StatusRequest,
-};
+use crate::domain::ClusterName;
 use crate::domain::ids::Name;
-use crate::domain::webhook::{Listed, NewWebhook};
-use crate::domain::{Cause, ClusterName, ErrorReply, Kind, Message};
 use crate::error::StartError;
 use crate::network::tcp_connection::ReceiveError;
 use crate::network::tls::ClientTls;
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection};
+use crate::protocol::content::login::{LoginAnswer, LoginRequest};
+use crate::protocol::content::webhook::Listed;
+use crate::protocol::content::{
+    AccountContent, ClusterStatus, MemberContent, MemberList, Naming, Position, StatusRequest,
+};
+use crate::protocol::entry::accounts::AccountEntry;
+use crate::protocol::{Cause, Code, Event, FromEvent, Message, Refusal, Request};
 use crate::system::threads::Threads;
 
 /// How often a change is tried while other changes come first.
@@ -25,14 +26,13 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Why a request was not answered.
 #[derive(Debug, thiserror::Error)]
-#[expect(private_interfaces, reason = "other crates only print a refusal")]
 pub enum QueryError {
     /// No server replied, or the reply was invalid.
     #[error("{0}")]
     Io(#[from] io::Error),
     /// The server refused the request.
     #[error("{}", .0.reason)]
-    Refused(ErrorReply),
+    Refused(Refusal),
 }
 
 impl QueryError {
@@ -40,7 +40,7 @@ impl QueryError {
     pub(crate) fn cause(&self) -> Option<Cause> {
         match self {
             Self::Io(_) => None,
-            Self::Refused(refusal) => Some(refusal.cause()),
+            Self::Refused(refusal) => Some(refusal.cause),
         }
     }
 }
@@ -60,7 +60,7 @@ pub fn fetch_status(
     tls: Option<&ClientTls>,
 ) -> Result<ClusterStatus, QueryError> {
     let asked = StatusRequest { after: Some(after.into()) };
-    let question = Message::of(Kind::Status, "").with_id("status").with_content(&asked);
+    let question = Request::Status(asked).with_id("status");
     ask(address, &question, tls)
 }
 
@@ -70,7 +70,7 @@ pub fn fetch_status_of_room(
     room_id: &str,
     tls: Option<&ClientTls>,
 ) -> Result<ClusterStatus, QueryError> {
-    let question = Message::of(Kind::Status, "").with_id("status").in_room(room_id);
+    let question = status_request().in_room(room_id);
     ask(address, &question, tls)
 }
 
@@ -80,8 +80,7 @@ pub(crate) fn list_accounts(
     after: Option<Name>,
     tls: Option<&ClientTls>,
 ) -> Result<Listed, QueryError> {
-    let question = Message::of(Kind::Account, "").with_id("account");
-    ask(address, &question.with_content(&AccountContent::List { after }), tls)
+    ask(address, &account_request(AccountContent::List { after }.into()), tls)
 }
 
 /// Asks the server at `address` to set the display name of an account, as an operator. Doing so twice does no harm.
@@ -90,11 +89,7 @@ pub(crate) fn set_display_name(
     naming: &Naming,
     tls: Option<&ClientTls>,
 ) -> Result<(), QueryError> {
-    let request = Message::of(Kind::Person, "").with_id("person").with_content(naming);
-    connected(address, tls, |conn| {
-        conn.send(&request);
-        wait_for(conn, Kind::Ack).map(drop)
-    })
+    ask(address, &Request::Person(naming.clone()).with_id("person"), tls)
 }
 
 /// The tries of one command of an operator, at one server or several. Its change is made at most once.
@@ -125,7 +120,7 @@ impl Operator {
         request: &MemberContent,
         tls: Option<&ClientTls>,
     ) -> Result<MemberList, QueryError> {
-        let question = Message::of(Kind::Member, "").with_id("member").with_content(request);
+        let question = Request::Member(request.clone()).with_id("member");
         let answer = match request {
             MemberContent::List => ask(address, &question, tls),
             _ => self.change(address, question, tls),
@@ -144,54 +139,38 @@ impl Operator {
         request: &AccountContent,
         tls: Option<&ClientTls>,
     ) -> Result<AccountContent, QueryError> {
-        let question = Message::of(Kind::Account, "").with_id("account").with_content(request);
-        match request {
-            AccountContent::List { .. } => ask(address, &question, tls),
-            _ => self.change(address, question, tls),
-        }
+        let AccountContent::List { after } = request else {
+            return self.change_account(address, request.clone().into(), tls);
+        };
+        let Listed { accounts, next, .. } = list_accounts(address, after.clone(), tls)?;
+        Ok(AccountContent::Listed { accounts, next })
     }
 
     /// [`accounts`](Self::accounts) for a second factor.
     pub(crate) fn change_login(
         &mut self,
         address: &str,
-        request: &crate::domain::content::login::LoginRequest,
+        request: &LoginRequest,
         tls: Option<&ClientTls>,
-    ) -> Result<AccountContent, QueryError> {
-        self.change(
-            address,
-            Message::of(Kind::Login, "").with_id("login").with_content(request),
-            tls,
-        )
+    ) -> Result<LoginAnswer, QueryError> {
+        self.change(address, Request::Login(request.clone()).with_id("login"), tls)
     }
 
-    /// [`accounts`](Self::accounts) for a new webhook.
-    pub(crate) fn add_webhook(
+    /// [`accounts`](Self::accounts) for a change, which may add a webhook or restrict a guest.
+    pub(crate) fn change_account(
         &mut self,
         address: &str,
-        webhook: &NewWebhook,
+        entry: AccountEntry,
         tls: Option<&ClientTls>,
     ) -> Result<AccountContent, QueryError> {
-        let question = Message::of(Kind::Account, "").with_id("account");
-        self.change(address, question.with_content(webhook), tls)
-    }
-
-    /// [`accounts`](Self::accounts) for a guest that is to be restricted.
-    pub(crate) fn restrict(
-        &mut self,
-        address: &str,
-        request: &AccountContent,
-        tls: Option<&ClientTls>,
-    ) -> Result<AccountContent, QueryError> {
-        let question = Message::of(Kind::Account, "").with_id("account");
-        self.change(address, question.with_content(&restricted(request)), tls)
+        self.change(address, account_request(entry), tls)
     }
 
     /// [`ask`] for a change. It is tried again while other changes come first.
-    fn change<T: DeserializeOwned>(
+    fn change<T: FromEvent>(
         &mut self,
         address: &str,
-        mut question: Message,
+        mut question: Message<Request>,
         tls: Option<&ClientTls>,
     ) -> Result<T, QueryError> {
         let mut tries = 0;
@@ -202,7 +181,7 @@ impl Operator {
                 answer.as_ref().is_err_and(|error| error.cause() == Some(Cause::Outdated));
             if is_outdated && self.is_in_doubt() {
                 let reason = "the first attempt got no answer, and the accounts or members have changed since then";
-                return Err(refused("CHANGE_REFUSED", reason));
+                return Err(refused(Code::ChangeRefused, reason));
             }
             if !is_outdated || tries >= OUTDATED_MAX {
                 return answer;
@@ -212,17 +191,16 @@ impl Operator {
 
     /// Sends a change with a position in the log, so that it does nothing if it arrives after a later change. The status comes over the
     /// same connection, because a stranger could relay another one to another cluster.
-    fn try_change<T: DeserializeOwned>(
+    fn try_change<T: FromEvent>(
         &mut self,
         conn: &TCPConnection,
-        question: &mut Message,
+        question: &mut Message<Request>,
     ) -> Result<T, QueryError> {
-        let status: ClusterStatus =
-            exchange(conn, &Message::of(Kind::Status, "").with_id("status"))?;
+        let status: ClusterStatus = exchange(conn, &status_request())?;
         if let Some(wanted) = self.cluster.as_ref().filter(|wanted| **wanted != status.cluster) {
             let reason =
                 format!("this server is in the cluster {}, not in {wanted}", status.cluster);
-            return Err(refused("WRONG_CLUSTER", &reason));
+            return Err(refused(Code::WrongCluster, &reason));
         }
         let known = status.storage.map(|known| Position::Sequence(known.applied));
         question.position = self.unanswered.clone().or(known);
@@ -230,10 +208,12 @@ impl Operator {
         let may_be_made = match &answer {
             Ok(_) => false,
             Err(QueryError::Io(_)) => true,
-            Err(QueryError::Refused(it)) if it.code == "CHANGE_REFUSED" => {
-                it.cause() == Cause::Unanswered
+            Err(QueryError::Refused(refusal)) if refusal.code == Code::ChangeRefused => {
+                refusal.cause == Cause::Unanswered
             }
-            Err(QueryError::Refused(it)) => it.retryable && it.cause() != Cause::Outdated,
+            Err(QueryError::Refused(refusal)) => {
+                refusal.retryable && refusal.cause != Cause::Outdated
+            }
         };
         if may_be_made {
             self.unanswered.clone_from(&question.position);
@@ -242,17 +222,24 @@ impl Operator {
     }
 }
 
-/// `request` with the flag that restricts its guest.
-pub(super) fn restricted(request: &AccountContent) -> serde_json::Value {
-    let mut content = serde_json::json!(request);
-    content["restricted"] = true.into();
-    content
+/// `change` with the flag that restricts its guest.
+pub(crate) fn restricted(change: AccountContent) -> AccountEntry {
+    AccountEntry { restricted: true, ..change.into() }
 }
 
-/// Sends `question` on a new connection and waits for an answer of the same type.
-pub(crate) fn ask<T: DeserializeOwned>(
+fn account_request(entry: AccountEntry) -> Message<Request> {
+    Request::Account(entry.into()).with_id("account")
+}
+
+/// Asks for the status of the cluster.
+pub(crate) fn status_request() -> Message<Request> {
+    Request::Status(StatusRequest::default()).with_id("status")
+}
+
+/// Sends `question` on a new connection and waits for its answer.
+pub(crate) fn ask<T: FromEvent>(
     address: &str,
-    question: &Message,
+    question: &Message<Request>,
     tls: Option<&ClientTls>,
 ) -> Result<T, QueryError> {
     connected(address, tls, |conn| exchange(conn, question))
@@ -277,18 +264,36 @@ pub(crate) fn connected<T>(
     answer
 }
 
-/// Sends `question` and waits for an answer of the same type.
-fn exchange<T: DeserializeOwned>(
+/// Sends `question` and waits for its answer. The server's refusal is an error.
+pub(crate) fn exchange<T: FromEvent>(
     conn: &TCPConnection,
-    question: &Message,
+    question: &Message<Request>,
 ) -> Result<T, QueryError> {
-    if !is_safe(conn) && question.kind() == Kind::Account {
+    if !is_safe(conn) && matches!(question.content, Request::Account(_)) {
         // The request may have the hash of a password, and anybody may answer at this address.
         let reason = "accounts on another machine need the cluster's key: give --key-file";
-        return Err(refused("NOT_ALLOWED", reason));
+        return Err(refused(Code::NotAllowed, reason));
     }
     conn.send(question);
-    Ok(wait_for(conn, question.kind())?.content.parse().map_err(io::Error::other)?)
+    loop {
+        let envelope = match conn.receive() {
+            Ok(Some(envelope)) => envelope,
+            Ok(None) => {
+                return Err(io::Error::other("it closed the connection without an answer").into());
+            }
+            Err(ReceiveError::Io(error)) => return Err(error.into()),
+            Err(ReceiveError::Request(error)) => return Err(io::Error::other(error).into()),
+        };
+        let event =
+            Event::decode(envelope, Some(&question.content)).map_err(io::Error::other)?.content;
+        if let Event::Error(refusal) = event {
+            return Err(QueryError::Refused(refusal));
+        }
+        // A server that waits for something sends heartbeats.
+        if let Some(answer) = T::from_event(event) {
+            return Ok(answer);
+        }
+    }
 }
 
 /// Whether nobody else can read `conn`, or answer on it.
@@ -297,33 +302,14 @@ pub(crate) fn is_safe(conn: &TCPConnection) -> bool {
 }
 
 /// A refusal that no other try changes.
-pub(crate) fn refused(code: &str, reason: &str) -> QueryError {
-    QueryError::Refused(ErrorReply::new(code, reason, false))
-}
-
-/// The next message of the type `wanted`, or the server's refusal as an error.
-pub(crate) fn wait_for(conn: &TCPConnection, wanted: Kind) -> Result<Message, QueryError> {
-    loop {
-        match conn.receive() {
-            Ok(Some(msg)) if msg.kind() == wanted => return Ok(msg),
-            Ok(Some(msg)) if msg.kind() == Kind::Error => {
-                return Err(QueryError::Refused(msg.content.parse().map_err(io::Error::other)?));
-            }
-            // A server that waits for something sends heartbeats.
-            Ok(Some(_)) => {}
-            Ok(None) => {
-                return Err(io::Error::other("it closed the connection without an answer").into());
-            }
-            Err(ReceiveError::Io(error)) => return Err(error.into()),
-            Err(ReceiveError::Request(error)) => return Err(io::Error::other(error).into()),
-        }
-    }
+pub(crate) fn refused(code: Code, reason: &str) -> QueryError {
+    QueryError::Refused(Refusal::new(code, reason).retryable_if(false))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::{RefusedRequest, RequestError};
+    use crate::protocol::Envelope;
 
     #[test]
     fn a_status_comes_back_from_a_server_that_answers_in_any_framing() {
@@ -337,8 +323,8 @@ mod tests {
             socket.read_exact(&mut prefix).unwrap();
             let mut body = vec![0; u32::from_be_bytes(prefix) as usize];
             socket.read_exact(&mut body).unwrap();
-            let asked = Message::decode(&body).unwrap();
-            assert_eq!(asked.kind(), Kind::Status);
+            let asked = Envelope::decode(&body).unwrap();
+            assert_eq!(asked.type_name(), "STATUS");
             let status = r#"{"message_id":"status","type":"STATUS","content":{"node":"n1",
                 "state":"LEADER","leader":"n1","term":4,"design":"ring","cluster":"c",
                 "servers":[],"ring":["n1"],"rooms":[]}}"#;
@@ -356,7 +342,7 @@ mod tests {
     fn try_at(
         operator: &mut Operator,
         applied: u64,
-        error: Option<RefusedRequest>,
+        error: Option<Refusal>,
     ) -> (Option<Position>, String) {
         use std::io::{Read, Write};
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
@@ -369,7 +355,7 @@ mod tests {
                 (&socket).read_exact(&mut prefix).ok()?;
                 let mut body = vec![0; u32::from_be_bytes(prefix) as usize];
                 (&socket).read_exact(&mut body).ok()?;
-                Message::decode(&body).ok()
+                Envelope::decode(&body).ok()
             };
             read();
             let status = format!(
@@ -378,7 +364,7 @@ mod tests {
             writeln!(&socket, "{status}").unwrap();
             tell.send(read().and_then(|change| change.position)).unwrap();
             if let Some(error) = error {
-                let answer = error.in_words(error.error.code(), error.to_string(), "n1");
+                let answer = error.to_message("n1", "");
                 writeln!(&socket, "{}", answer.serialize()).unwrap();
             }
         };
@@ -393,8 +379,7 @@ mod tests {
     fn a_change_without_an_answer_keeps_its_position() {
         let mut operator = Operator::default();
         assert_eq!(try_at(&mut operator, 7, None).0, Some(Position::Sequence(7)));
-        let outdated =
-            RequestError::NotReady { message_id: String::new(), reason: "any words".into() };
+        let outdated = Refusal::not_ready("any words");
         let (position, error) = try_at(&mut operator, 9, Some(outdated.because(Cause::Outdated)));
         assert_eq!(position, Some(Position::Sequence(7)));
         assert!(error.contains("no answer") && operator.is_in_doubt(), "{error}");

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::domain::content::{
-    ClientJoin, ClusterStatus, Deletion, ErrorContent, HistoryPage, HistoryRequest, JoinRoom,
-    Joined, Position, RoomStatus, SearchPage, SearchRequest, ServerAddress, Statistics, Welcome,
-};
-use crate::domain::{Kind, Message};
 use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection};
+use crate::protocol::content::{
+    ClientJoin, ClusterStatus, Deletion, HistoryPage, HistoryRequest, JoinRoom, Joined, Position,
+    RoomStatus, SearchPage, SearchRequest, ServerAddress, Statistics, Welcome,
+};
+use crate::protocol::{Code, Envelope, Message, Refusal};
 use crate::system::threads::Threads;
 
 /// The state that all servers of a fake cluster share: the messages of every room, as if replication took no time.
@@ -24,14 +24,14 @@ pub(crate) struct FakeCluster {
     /// The number of CHATs that are answered; later ones are ignored. `None`: all are answered.
     pub(crate) chats_answered: Mutex<Option<usize>>,
     /// Errors to reply to requests of a type. Each entry is used once.
-    pub(crate) refusals: Mutex<Vec<(Kind, ErrorContent)>>,
+    pub(crate) refusals: Mutex<Vec<(&'static str, Refusal)>>,
     /// Everything that clients sent, in order of arrival.
-    pub(crate) heard: Mutex<Vec<Message>>,
+    pub(crate) heard: Mutex<Vec<Envelope>>,
 }
 
 #[derive(Debug, Default)]
 struct Room {
-    messages: Vec<Message>,
+    messages: Vec<Envelope>,
     seen: BTreeSet<(String, String)>,
     members: Vec<(String, Arc<TCPConnection>)>,
 }
@@ -94,10 +94,10 @@ impl FakeCluster {
         Arc::default()
     }
 
-    pub(crate) fn refuse_once(&self, message_type: Kind, code: &str, retryable: bool) {
+    pub(crate) fn refuse_once(&self, type_name: &'static str, code: &str, retryable: bool) {
         let reason = format!("{code} for a test");
-        let error = ErrorContent { code: code.into(), reason, retryable, retry_after_s: None };
-        self.refusals.lock().push((message_type, error));
+        let error = Refusal::new(code.into(), reason).retryable_if(retryable);
+        self.refusals.lock().push((type_name, error));
     }
 
     /// The texts in `room`, in order.
@@ -111,8 +111,7 @@ impl FakeCluster {
     pub(crate) fn say(&self, sender: &str, text: &str, room: &str) {
         let mut rooms = self.rooms.lock();
         let id = format!("{sender}-{}", rooms.entry(room.into()).or_default().messages.len());
-        let mut chat = Message::of(Kind::Chat, sender).with_id(id).in_room(room);
-        chat.content = text.into();
+        let chat = Envelope::typed("CHAT", sender).with_id(id).in_room(room).with_content(text);
         rooms.entry(room.into()).or_default().deliver(chat);
     }
 
@@ -141,7 +140,7 @@ impl FakeCluster {
 }
 
 impl Room {
-    fn deliver(&mut self, mut chat: Message) -> Position {
+    fn deliver(&mut self, mut chat: Envelope) -> Position {
         let position = Position::Sequence(self.messages.len() as u64 + 1);
         chat.timestamp = Some(1_700_000_000_000 + self.messages.len() as u64);
         chat.position = Some(position.clone());
@@ -159,18 +158,18 @@ fn serve(cluster: &FakeCluster, conn: &Arc<TCPConnection>) {
     while let Ok(Some(msg)) = conn.receive() {
         cluster.heard.lock().push(msg.clone());
         let mut refusals = cluster.refusals.lock();
-        let place = refusals.iter().position(|(kind, _)| *kind == msg.kind());
+        let place = refusals.iter().position(|(kind, _)| *kind == msg.type_name());
         let refusal = place.map(|place| refusals.remove(place).1);
         drop(refusals);
-        if msg.kind() == Kind::ClientLeave {
+        if msg.type_name() == "CLIENT_LEAVE" {
             break;
         }
         if let Some(error) = refusal {
             // An error about the connection has no message id.
-            let id = if error.code == "SESSION_MOVED" { "" } else { &msg.message_id };
-            let closes = error.code == "SESSION_EXPIRED"
-                || error.retryable && error.code != "BEHIND" && error.code != "STORAGE_FULL";
-            conn.send(&Message::of(Kind::Error, "n1").with_id(id).with_content(&error));
+            let id = if error.code == Code::SessionMoved { "" } else { &msg.message_id };
+            let closes = error.code == Code::SessionExpired
+                || error.retryable && error.code != Code::Behind && error.code != Code::StorageFull;
+            conn.send(&Envelope::typed("ERROR", "n1").with_id(id).with_content(&error));
             if closes {
                 break;
             }
@@ -187,13 +186,13 @@ fn serve(cluster: &FakeCluster, conn: &Arc<TCPConnection>) {
 fn answer(
     cluster: &FakeCluster,
     conn: &Arc<TCPConnection>,
-    msg: &Message,
+    msg: &Envelope,
     (user, session): &mut (String, String),
 ) {
-    let ack = Message::of(Kind::Ack, "n1").with_id(&msg.message_id).in_room(&msg.room_id);
+    let ack = Envelope::typed("ACK", "n1").with_id(&msg.message_id).in_room(&msg.room_id);
     let mut rooms = cluster.rooms.lock();
-    match msg.kind() {
-        Kind::ClientJoin => {
+    match msg.type_name() {
+        "CLIENT_JOIN" => {
             user.clone_from(&msg.sender_id);
             *session = msg.content.parse::<ClientJoin>().unwrap().secret.unwrap().session_id();
             let addresses = cluster.addresses.lock().clone();
@@ -206,7 +205,7 @@ fn answer(
             let welcome = Welcome { cluster, design, servers: named, ..Welcome::default() };
             conn.send(&ack.with_content(&welcome));
         }
-        Kind::JoinRoom => {
+        "JOIN_ROOM" => {
             let asked: JoinRoom = msg.content.parse().unwrap();
             let room = rooms.entry(msg.room_id.clone()).or_default();
             if !room.members.iter().any(|(_, member)| Arc::ptr_eq(member, conn)) {
@@ -229,12 +228,12 @@ fn answer(
                 conn.send(chat);
             }
         }
-        Kind::LeaveRoom => {
+        "LEAVE_ROOM" => {
             let room = rooms.entry(msg.room_id.clone()).or_default();
             room.members.retain(|(_, member)| !Arc::ptr_eq(member, conn));
             conn.send(&ack);
         }
-        Kind::Chat => {
+        "CHAT" => {
             let mut left = cluster.chats_answered.lock();
             match &mut *left {
                 Some(0) => return,
@@ -249,11 +248,11 @@ fn answer(
             }
             conn.send(&ack);
         }
-        Kind::Status => {
+        "STATUS" => {
             drop(rooms);
             let status = cluster.status("n1");
             conn.send(
-                &Message::of(Kind::Status, "n1").with_id(&msg.message_id).with_content(&status),
+                &Envelope::typed("STATUS", "n1").with_id(&msg.message_id).with_content(&status),
             );
         }
         _ => answer_kept(&mut rooms, conn, msg, &ack),
@@ -264,67 +263,65 @@ fn answer(
 fn answer_kept(
     rooms: &mut BTreeMap<String, Room>,
     conn: &Arc<TCPConnection>,
-    msg: &Message,
-    ack: &Message,
+    msg: &Envelope,
+    ack: &Envelope,
 ) {
-    match msg.kind() {
-        Kind::Delete => {
+    match msg.type_name() {
+        "DELETE" => {
             let target = msg.content.parse::<Deletion>().unwrap().target;
             let room = rooms.entry(msg.room_id.clone()).or_default();
             let place = room.messages.iter().position(|chat| chat.message_id == target);
             let Some(place) = place else {
-                let code = "NOT_FOUND".to_string();
-                let error = ErrorContent {
-                    reason: code.clone(),
-                    code,
-                    retryable: false,
-                    retry_after_s: None,
-                };
-                let refusal = Message::of(Kind::Error, "n1").with_id(&msg.message_id);
+                let error = Refusal::new(Code::NotFound, "NOT_FOUND");
+                let refusal = Envelope::typed("ERROR", "n1").with_id(&msg.message_id);
                 conn.send(&refusal.with_content(&error));
                 return;
             };
             let gone = room.messages.remove(place);
-            let gone = Message::of(Kind::Delete, &gone.sender_id)
+            let gone = Envelope::typed("DELETE", &gone.sender_id)
                 .with_id(&gone.message_id)
                 .in_room(&gone.room_id);
             room.members.iter().for_each(|(_, member)| member.send(&gone));
             conn.send(ack);
         }
-        Kind::Search => {
+        "SEARCH" => {
             let asked: SearchRequest = msg.content.parse().unwrap();
             let all = rooms.values().flat_map(|room| &room.messages);
             let found: Vec<_> = all.filter(|it| it.content.text().contains(&asked.query)).collect();
             // One message per page. `before` is the number of messages that are left.
             let left = asked.before.map_or(found.len(), |left| left as usize);
-            let messages = found[..left].last().copied().cloned().into_iter().collect();
+            let messages = found[..left].last().copied().map(stored).into_iter().collect();
             let next = (left > 1).then(|| left as u64 - 1);
-            let answer = Message::of(Kind::History, "n1").with_id(&msg.message_id);
+            let answer = Envelope::typed("SEARCH", "n1").with_id(&msg.message_id);
             conn.send(&answer.with_content(&SearchPage {
                 messages,
                 next,
                 ..SearchPage::default()
             }));
         }
-        Kind::History => {
+        "HISTORY" => {
             let asked: HistoryRequest = msg.content.parse().unwrap();
             let room = rooms.entry(msg.room_id.clone()).or_default();
-            let since = |chat: &&Message| chat.timestamp >= Some(asked.since);
+            let since = |chat: &&Envelope| chat.timestamp >= Some(asked.since);
             // Two messages per page. `after` is the number of messages returned before.
             let (told, past) = (asked.after.unwrap_or(0), room.messages.iter().filter(since));
-            let rest: Vec<Message> = past.skip(told as usize).cloned().collect();
+            let rest: Vec<Message> = past.skip(told as usize).map(stored).collect();
             let next = (rest.len() > 2).then_some(told + 2);
             let page =
                 HistoryPage { messages: rest.into_iter().take(2).collect(), next, starts: None };
-            let answer = Message::of(Kind::History, "n1").with_id(&msg.message_id);
+            let answer = Envelope::typed("HISTORY", "n1").with_id(&msg.message_id);
             conn.send(&answer.in_room(&msg.room_id).with_content(&page));
         }
-        Kind::Stats => {
+        "STATS" => {
             let messages = rooms.values().map(|room| room.messages.len() as u64).sum();
             let statistics = Statistics { messages, ..Statistics::default() };
-            let answer = Message::of(Kind::Stats, "n1").with_id(&msg.message_id);
+            let answer = Envelope::typed("STATS", "n1").with_id(&msg.message_id);
             conn.send(&answer.with_content(&statistics));
         }
         _ => {}
     }
+}
+
+fn stored(chat: &Envelope) -> Message {
+    chat.clone().try_into().unwrap()
 }

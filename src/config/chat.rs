@@ -7,8 +7,9 @@ use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 
 use super::outside;
 use super::stores::Place;
-use crate::domain::content::settings::{NONE, Text, Values, is_of_provider, is_secret};
+use crate::domain::SecretText;
 use crate::domain::input::{keyword, trim};
+use crate::protocol::content::settings::{NONE, Values, is_of_provider, is_secret};
 use crate::server::Design;
 use crate::server::replicated_log::settings::Rules;
 use crate::server::replicated_log::settings::table::{OF_RING, SETTINGS, tidy};
@@ -87,7 +88,7 @@ impl FromArgMatches for ChatFlags {
             let text = tidy_on_machine(name, &default, &typed).map_err(|problem| {
                 clap::Error::raw(ErrorKind::InvalidValue, format!("--{problem}"))
             })?;
-            values.insert(name.into(), Text(text));
+            values.insert(name.into(), SecretText(text));
         }
         Ok(Self(values))
     }

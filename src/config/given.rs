@@ -6,10 +6,10 @@ use clap::parser::ValueSource;
 use clap::{ArgMatches, Args as _};
 
 use super::ServerSettings;
-use crate::domain::content::enrolment::Setting;
-use crate::domain::content::settings::NONE;
 use crate::domain::input::keyword;
 use crate::error::StartError;
+use crate::protocol::content::enrolment::Setting;
+use crate::protocol::content::settings::NONE;
 use crate::system::text::read_text;
 
 /// The flags that concern one machine, or one start.

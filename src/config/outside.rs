@@ -10,14 +10,15 @@ use super::chat::ChatFlags;
 use super::outbound::OutboundSettings;
 use super::sign_on::SignOnSettings;
 use super::stores::{Place, StoreSettings};
-use crate::domain::content::enrolment::{Setting, Shared};
-use crate::domain::content::settings::{
-    NONE, Text, Values, WORDS_FOR_NONE, is_of_provider, is_of_stores, is_secret,
-};
+use crate::domain::SecretText;
 use crate::domain::input::address::web_url;
 use crate::domain::input::{keyword, size, trim};
 use crate::domain::provider::ProviderSettings;
 use crate::error::StartError;
+use crate::protocol::content::enrolment::{Setting, Shared};
+use crate::protocol::content::settings::{
+    NONE, Values, WORDS_FOR_NONE, is_of_provider, is_of_stores, is_secret,
+};
 use crate::server::settings::{Outside, Retain, parse_age};
 use crate::storage::objects::Stores;
 
@@ -132,9 +133,9 @@ impl Started {
             settings.local_backups.as_ref().map(|path| Place::parse(&path.to_string_lossy()));
         let local = local.transpose().map_err(StartError::Usage)?.map(|place| place.to_string());
         let mut given = settings.chat.clone();
-        local
-            .iter()
-            .for_each(|place| _ = given.0.entry("backup-to".into()).or_insert(Text(place.clone())));
+        local.iter().for_each(|place| {
+            _ = given.0.entry("backup-to".into()).or_insert(SecretText(place.clone()));
+        });
         let row = |(arg, default): (Arg, String)| {
             let name = arg.get_long()?;
             let default = local.clone().filter(|_| name == "backup-to").unwrap_or(default);

@@ -28,7 +28,7 @@ pub(crate) struct SignOnSettings {
     oidc_secret_file: Option<PathBuf>,
     /// In place of that file.
     #[arg(skip)]
-    pub(super) secret_of_chat: Option<crate::domain::content::settings::Text>,
+    pub(super) secret_of_chat: Option<crate::domain::SecretText>,
     /// Groups whose members may sign on; * for everybody whom the provider lets through
     #[arg(long, value_name = "GROUP,…", value_delimiter = ',')]
     oidc_groups: Vec<String>,

@@ -87,7 +87,7 @@ pub(crate) struct BucketSettings {
     s3_credentials: Option<PathBuf>,
     /// In place of that file.
     #[arg(skip)]
-    pub(super) credentials_of_chat: Option<crate::domain::content::settings::Text>,
+    pub(super) credentials_of_chat: Option<crate::domain::SecretText>,
     #[command(flatten)]
     pub(crate) outbound: OutboundSettings,
 }

@@ -92,7 +92,7 @@ pub struct Fault(String);
 
 impl Fault {
     /// Returns `fault` as an error that names `what` and the beginning of `text`.
-    pub(super) fn check(what: &str, text: &str, fault: Option<String>) -> Result<(), Self> {
+    pub(crate) fn check(what: &str, text: &str, fault: Option<String>) -> Result<(), Self> {
         fault.map_or(Ok(()), |fault| {
             let start: String = text.chars().take(ID_BYTES_MAX).collect();
             Err(Self(format!("{what} {start:?} {fault}")))
@@ -192,6 +192,7 @@ pub(crate) const DEFAULT_CLUSTER: &str = "roundtable";
 
 /// The name of a cluster (`--cluster`).
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 #[serde(transparent)]
 pub struct ClusterName(Arc<str>);
 checked_text!(ClusterName, "the cluster name", id_fault, renewed_id);
@@ -205,6 +206,7 @@ impl Default for ClusterName {
 
 /// A network address to connect to: `host:port`, where the host is a name or an IP address.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 #[serde(transparent)]
 pub struct Address(Arc<str>);
 checked_text!(Address, "the address", address_fault, |_| None);
@@ -238,7 +240,7 @@ impl Deref for Address {
 }
 
 /// Deserialises a session id.
-pub(super) fn session<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+pub(crate) fn session<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
     let text = String::deserialize(deserializer)?;
     Fault::check("the session", &text, printable_fault(&text, SESSION_BYTES_MAX))
         .map_err(D::Error::custom)?;

@@ -2,7 +2,6 @@
 
 use unicode_normalization::UnicodeNormalization as _;
 
-use super::content::emoji_of;
 use super::letters::is_letter;
 
 /// The name under which the team's logo is stored among its emoji, so that backups, archives and sites carry it. No emoji can have this name.
@@ -63,6 +62,12 @@ pub(crate) fn may_follow(before: &str) -> bool {
     is_apart && !word.contains("://") && !word.starts_with("www.")
 }
 
+/// The emoji that `text` is or names, such as `:tada:`, in the one form that Unicode recommends.
+pub(crate) fn emoji_of(text: &str) -> Option<&'static str> {
+    let named = || emojis::get_by_shortcode(text.strip_prefix(':')?.strip_suffix(':')?);
+    emojis::get(text).or_else(named).map(emojis::Emoji::as_str)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -83,5 +88,12 @@ mod tests {
             assert_eq!(as_reaction(typed), None, "{typed}");
         }
         assert_eq!(own_name("tada"), None);
+    }
+
+    #[test]
+    fn an_emoji_has_one_form() {
+        let forms = [":tada:", "🎉", "\u{2764}", "\u{2764}\u{fe0f}", "👍🏽", "tada", "🎉🎉", "<b>"];
+        let (tada, heart) = (Some("🎉"), Some("\u{2764}\u{fe0f}"));
+        assert_eq!(forms.map(emoji_of), [tada, tada, heart, heart, Some("👍🏽"), None, None, None]);
     }
 }

@@ -20,7 +20,7 @@ pub(crate) use conversation::partner;
 pub use conversation::{conversation, partners};
 pub use name::Name;
 pub(crate) use name::NameFault;
-pub(crate) use old::renewed;
+
 use old::renewed_incarnation;
 pub(crate) use old::{Named, renewed_id};
 
@@ -79,6 +79,7 @@ fn take_digits<'a>(rest: &mut &'a [u8]) -> &'a [u8] {
 
 /// The name of a server, unique in its cluster (`--id`). Sorts naturally; cheap to clone.
 #[derive(Clone, PartialEq, Eq, Hash, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 #[serde(transparent)]
 pub struct NodeId(Arc<str>);
 
@@ -89,6 +90,7 @@ pub struct NodeId(Arc<str>);
 ///
 /// Incarnations are ordered by bytes: people never see this order, and clocks compare them at every step.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 #[serde(transparent)]
 pub struct Incarnation(Arc<str>);
 
@@ -173,6 +175,9 @@ impl fmt::Display for Term {
         write!(f, "{}@{}", self.counter, self.leader.node_id())
     }
 }
+
+/// An index in the log, from 1; 0 means "before the first entry".
+pub type Index = u64;
 
 #[cfg(test)]
 mod tests {

@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use serde::{Deserialize, Serialize};
 
 use super::ids::Name;
-use crate::domain::refusal_text::RefusalText;
+use crate::domain::sentence::Sentence;
 
 /// The checked values of the flags `--oidc-…`.
 #[derive(Clone, Default)]
@@ -60,7 +60,7 @@ pub(crate) struct Rejection {
     /// The parts of the reason that only an operator can act on.
     pub(crate) advice: &'static [&'static str],
     /// What the chat page translates, unless the fault is for an operator to mend.
-    pub(crate) text: Option<Box<RefusalText>>,
+    pub(crate) text: Option<Box<Sentence>>,
 }
 
 impl<T: Into<String>> From<T> for Rejection {

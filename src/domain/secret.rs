@@ -1,4 +1,4 @@
-//! The secret with which a client proves that a session is its own.
+//! Values that no log may show. [`Secret`] is the one with which a client proves that a session is its own.
 //!
 //! ```text
 //!   secret      128 random bits    the client has it, and says it in CLIENT_JOIN alone
@@ -11,14 +11,55 @@
 //! seen. The session id, which others see, does not reveal the secret.
 
 use std::fmt;
+use std::ops::Deref;
 
-use crate::domain::refusal_text::{RefusalText, text};
+use crate::domain::sentence::{Sentence, text};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use unicode_normalization::UnicodeNormalization as _;
 
+/// A password, a token, a key or a hash of one. It has no `Display`, and `Debug` hides it, so no log or error can quote it by accident.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
+#[serde(transparent)]
+pub struct SecretText(pub String);
+
+impl SecretText {
+    /// The secret `text`.
+    pub fn new(text: impl Into<String>) -> Self {
+        Self(text.into())
+    }
+}
+
+impl From<String> for SecretText {
+    fn from(text: String) -> Self {
+        Self(text)
+    }
+}
+
+impl From<&str> for SecretText {
+    fn from(text: &str) -> Self {
+        Self(text.into())
+    }
+}
+
+impl Deref for SecretText {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        &self.0
+    }
+}
+
+impl fmt::Debug for SecretText {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("SecretText(…)")
+    }
+}
+
 /// The secret of a session: 32 hexadecimal digits on the wire. `Debug` never shows it.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 #[serde(transparent)]
 pub struct Secret(#[serde(with = "hex")] [u8; 16]);
 
@@ -64,7 +105,7 @@ pub(crate) fn password_fault(password: &str) -> Option<String> {
 }
 
 /// The same, in a form that the chat page translates.
-pub(crate) fn password_refusal(password: &str) -> Option<RefusalText> {
+pub(crate) fn password_refusal(password: &str) -> Option<Sentence> {
     is_short(&stored_password(password))
         .then(|| text!("a password has at least {count} characters", count = PASSWORD_CHARS_MIN))
 }
@@ -108,6 +149,14 @@ impl fmt::Debug for Secret {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_secret_text_is_a_string_in_json_and_does_not_show() {
+        let password: SecretText = serde_json::from_str(r#""hunter2""#).unwrap();
+        assert_eq!(&*password, "hunter2");
+        assert_eq!(serde_json::to_string(&password).unwrap(), r#""hunter2""#);
+        assert_eq!(format!("{password:?}"), "SecretText(…)");
+    }
 
     #[test]
     fn a_secret_has_one_session_id_and_does_not_show() {

@@ -64,6 +64,7 @@ impl Token {
 
 /// The hash of a [`Token`]: 32 hexadecimal digits on the wire.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 pub struct TokenId(#[serde(with = "hex")] [u8; 16]);
 
 impl TokenId {

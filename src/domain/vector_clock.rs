@@ -23,6 +23,7 @@ use super::ids::Incarnation;
 
 /// A map from incarnation to the number of its messages in one room. `copy` of the diagram is [`Clone`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "Record<string, number>"))]
 #[serde(transparent)]
 pub struct VectorClock {
     /// Messages counted per incarnation; absent means 0.

@@ -8,7 +8,7 @@
 //! The thread that reads the connection answers one request after the other. The connection logs in with its first request, and stays an
 //! ordinary session of the token's account. So the server checks all rights and limits.
 //!
-//! * The session is a [visitor](crate::domain::content::Accepts::visits): it joins no room, so nobody is told that it comes and goes.
+//! * The session is a [visitor](crate::protocol::content::Wishes::visits): it joins no room, so nobody is told that it comes and goes.
 //! * A token has a few [seats] at each server, each with a session of its own. So any number of requests leaves only these sessions behind.
 //! * An `Idempotency-Key` becomes a [keyed id](crate::domain::keyed_id), which the account stores once.
 //!
@@ -30,11 +30,12 @@ use super::web::request::{Head, Method};
 use super::web::response::Response;
 use super::web::transfer::{self, Download, Files};
 use super::web::{Access, REQUEST_TIMEOUT};
-use crate::domain::content::mail::STOP_PATH;
 use crate::domain::ids::{Name, Named};
-use crate::domain::{Token, TokenId, webhook};
+use crate::domain::{Token, TokenId};
 use crate::gateway::slack_text::{Imported, SlackId};
 use crate::network::{Batch, TCPConnection};
+use crate::protocol::content::mail::STOP_PATH;
+use crate::protocol::content::webhook;
 
 mod bot;
 mod call;

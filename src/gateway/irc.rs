@@ -51,7 +51,7 @@ mod split;
 mod users;
 
 use capabilities::Capabilities;
-use client::{Client, Rendered};
+use client::Client;
 pub use line::Line;
 use line::{LINE_BYTES_MAX, is_too_long};
 use render::Names;
@@ -67,7 +67,7 @@ const REGISTRATION_TIMEOUT: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub(crate) struct IrcGateway {
     names: Names,
-    rendered: Arc<Rendered>,
+
     offered: Capabilities,
 }
 
@@ -92,11 +92,7 @@ pub trait Link {
 impl IrcGateway {
     /// The gateway of the server `server` in the cluster `cluster`.
     pub(crate) fn new(server: &str, cluster: &str) -> Self {
-        Self {
-            names: Names::new(server, cluster),
-            rendered: Arc::default(),
-            offered: Capabilities::ALL,
-        }
+        Self { names: Names::new(server, cluster), offered: Capabilities::ALL }
     }
 
     /// Offers clients only what a server has: a replicated log, and passwords.
@@ -113,7 +109,7 @@ impl IrcGateway {
     /// Serves the client of `conn` until one of the two ends the connection. `link` leads to the server.
     pub(crate) fn serve(&self, conn: &TCPConnection, link: &dyn Link) {
         let prefix = hex::encode(fastrand::Rng::new().u64(..).to_be_bytes());
-        let client = Client::new(self.names.clone(), Arc::clone(&self.rendered), &prefix).into();
+        let client = Client::new(self.names.clone(), &prefix).into();
         conn.translate_with(Arc::clone(&client) as _);
         let mut session = Session::new(&self.names, link, &client, prefix, self.offered);
         let registers_until = Instant::now() + REGISTRATION_TIMEOUT;

@@ -1,7 +1,8 @@
 //! Finds where the messages before a time end in a room, for requests that name times.
 
-use crate::domain::content::HistoryRequest;
-use crate::domain::{Index, Message};
+use crate::domain::Index;
+use crate::protocol::Message;
+use crate::protocol::content::HistoryRequest;
 
 /// The index from which on all messages count as posted at `ms` or later, if there are any. `page` asks the server for a page of history.
 ///
@@ -30,7 +31,6 @@ pub(super) fn first_index_since<E>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::Kind;
 
     #[test]
     fn a_wrong_timestamp_ends_no_period() {
@@ -40,7 +40,7 @@ mod tests {
             let wanted = (1..).zip(times).filter(|(seq, (stamp, counted))| {
                 Some(*seq) > asked.after && *stamp.max(counted) >= asked.since
             });
-            let chat = Message::of(Kind::Chat, "ann");
+            let chat = Message::chat("ann", "");
             let of =
                 |(seq, (ms, _))| Message { seq: Some(seq), timestamp: Some(ms), ..chat.clone() };
             Ok::<_, ()>(wanted.map(of).collect())

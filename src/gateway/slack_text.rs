@@ -29,7 +29,7 @@ pub(crate) use self::mrkdwn::link;
 use self::mrkdwn::{Markup, quoted, styled};
 pub(crate) use self::reported_emoji::{slack_name, with_names};
 pub(crate) use self::webhook::{Imported, SlackId, of_webhook};
-use crate::domain::content::controls::Control;
+use crate::protocol::content::controls::Control;
 
 /// Our names for the ids in a text. Without one, the text shows the label that Slack has put beside the id, or else the id.
 pub(crate) trait Names {

@@ -27,9 +27,9 @@ use ipnet::IpNet;
 use parking_lot::Mutex;
 
 use super::api::{self, Seats, Server};
-use crate::domain::content::ClusterStatus;
 use crate::network::tls::PrivateCertificates;
 use crate::network::{TCPConnection, TlsSettings};
+use crate::protocol::content::ClusterStatus;
 use crate::trace::live::Watch;
 
 mod assets;

@@ -10,7 +10,7 @@ use super::posts::Fate;
 use super::records::{ImportError, PersonKind};
 use super::spool::Sorted;
 use super::spool_fault;
-use crate::domain::content::import::{Fact, Survey};
+use crate::protocol::content::import::{Fact, Survey};
 
 /// Who reads what in the cluster.
 #[derive(Debug, Default)]

@@ -20,10 +20,6 @@ const ENTRIES_MAX: usize = 2_000_000;
 const ANY_RATIO_BYTES: u64 = 256 << 20;
 const RATIO_MAX: u64 = 500;
 
-/// The upper half of code page 437, in which zip programs read a name that is not marked as UTF-8.
-const CP437: &str = "ÇüéâäàåçêëèïîìÄÅÉæÆôöòûùÿÖÜ¢£¥₧ƒáíóúñÑªº¿⌐¬½¼¡«»░▒▓│┤╡╢╖╕╣║╗╝╜╛┐└┴┬├─┼╞╟╚╔╩╦╠═╬╧╨╤╥╙╘╒╓╫╪┘┌█▄▌▐▀\
-    αßΓπΣσµτΦΘΩδ∞φε∩≡±≥≤⌠⌡÷≈°∙·√ⁿ²■\u{a0}";
-
 pub(super) struct Archive {
     /// Sorted by name.
     entries: Vec<Entry>,
@@ -113,9 +109,7 @@ impl Archive {
         for index in 0..zip.len() {
             let entry = zip.by_index_data(index).map_err(explained)?;
             if entry.is_file() {
-                // Slack writes UTF-8 and does not say so.
-                let name = str::from_utf8(entry.name_raw()).map(Into::into);
-                self.add(&name.or_else(|_| entry.name()).map_err(explained)?, entry.size(), index)?;
+                self.add(&entry.name().map_err(explained)?, entry.size(), index)?;
             }
         }
         self.source = Source::Zip(zip);
@@ -223,25 +217,5 @@ fn explained(error: ZipError) -> io::Error {
 /// `name` in the one form that it has however it was unpacked and packed again: with `/` between its parts, and composed accents.
 pub(super) fn comparable(name: &str) -> String {
     let parts = name.split(['/', '\\']).filter(|part| !matches!(*part, "" | "."));
-    let part = |part: &str| {
-        if part.is_ascii() {
-            return part.into();
-        }
-        let composed: String = part.nfc().collect();
-        misread(&composed).map_or(composed, |meant| meant.nfc().collect())
-    };
-    parts.map(part).collect::<Vec<String>>().join("/")
-}
-
-/// The name that was meant, if `name` is its UTF-8 read as code page 437 or as Latin-1.
-fn misread(name: &str) -> Option<String> {
-    let cp437 = |c: char| match CP437.chars().position(|other| other == c) {
-        Some(at) => Some(128 + at as u8),
-        None => c.is_ascii().then_some(c as u8),
-    };
-    let latin1 = |c: char| u8::try_from(c).ok();
-    let meant = |byte: fn(char) -> Option<u8>| {
-        String::from_utf8(name.chars().map(byte).collect::<Option<_>>()?).ok()
-    };
-    meant(cp437).or_else(|| meant(latin1))
+    parts.collect::<Vec<_>>().join("/").nfc().collect()
 }

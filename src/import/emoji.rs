@@ -5,10 +5,10 @@ use std::io::{Read, Write};
 use super::posts::Sender;
 use super::records::ImportError;
 use super::spool_fault;
-use crate::domain::content::import::{EMOJI_UPLOADER, ImportItem};
-use crate::domain::content::{Upload, media_of};
 use crate::domain::emoji::{LOGO, OWN_MAX, PICTURE_BYTES_MAX, own_name};
 use crate::domain::ids::Name;
+use crate::protocol::content::import::{EMOJI_UPLOADER, ImportItem};
+use crate::protocol::content::{Upload, media_of};
 
 pub(super) fn send_all(sender: &mut Sender) -> Result<(), ImportError> {
     let Sender { plan, export, link, file_bytes_max, .. } = sender;

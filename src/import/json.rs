@@ -1,12 +1,12 @@
 //! Reads the JSON of an export one value at a time, so that a file may be larger than the memory.
 
-use std::io::{self, BufRead, BufReader, Read};
+use std::io::{self, BufRead, Read};
 
 use serde_json::Value;
 
 use super::records::{ImportError, Sink};
 use crate::domain::input::json::{parse, repaired};
-use crate::system::text::Utf8;
+use crate::system::text::as_utf8;
 
 /// The most bytes of an element of an array: a message, a person, or a channel with its members.
 const ELEMENT_BYTES_MAX: usize = 8 << 20;
@@ -72,12 +72,15 @@ pub(super) fn elements(
 ) -> Result<(), ImportError> {
     let damaged =
         |problem: String| ImportError(format!("{name:?} is damaged: {problem}; {REMEDY}"));
-    let input = input.map_err(|error| ImportError(format!("cannot read {name:?}: {error}")))?;
-    let (mut input, mut piece) = (BufReader::new(Utf8::new(input)), Vec::new());
+    let input = input
+        .and_then(as_utf8)
+        .map_err(|error| ImportError(format!("cannot read {name:?}: {error}")))?;
+    let (mut input, mut piece) = (input, Vec::new());
     let mut next = |piece: &mut Vec<u8>, is_inside| {
         read_piece(&mut input, piece, is_inside).map_err(|error| damaged(error.to_string()))
     };
     let mut end = next(&mut piece, false)?;
+    repaired(&piece).map_err(|error| damaged(error.to_string()))?;
     match (piece.strip_prefix(BOM).unwrap_or(&piece).trim_ascii(), end) {
         (b"", Some(b'[')) => {}
         // Programs in Go write an empty list like this.
@@ -154,8 +157,10 @@ pub(super) fn lines(
     input: io::Result<impl Read>,
     mut each: impl FnMut(&str, u64) -> Result<(), Fault>,
 ) -> Result<(), ImportError> {
-    let input = input.map_err(|error| ImportError(format!("cannot read {name}: {error}")))?;
-    let (mut input, mut line, mut done) = (BufReader::new(Utf8::new(input)), Vec::new(), 0);
+    let input = input
+        .and_then(as_utf8)
+        .map_err(|error| ImportError(format!("cannot read {name}: {error}")))?;
+    let (mut input, mut line, mut done) = (input, Vec::new(), 0);
     for number in 1_u64.. {
         line.clear();
         let read = input.by_ref().take(LINE_BYTES_MAX + 1).read_until(b'\n', &mut line);
@@ -167,7 +172,7 @@ pub(super) fn lines(
                 Err(Fault::Line(format!("it has more than {} MiB", LINE_BYTES_MAX >> 20)))
             }
             (_, b"") => Ok(()),
-            (_, line) => each(&repaired(line), done),
+            (_, line) => repaired(line).map_err(Fault::from).and_then(|line| each(&line, done)),
         };
         outcome.map_err(|fault| match fault {
             Fault::Line(problem) => {

@@ -3,23 +3,24 @@
 #![expect(clippy::disallowed_methods, reason = "it waits for real servers")]
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Seek};
+use std::io::{ErrorKind, Seek};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::records::ImportError;
 use crate::client::QueryError;
-use crate::client::status_query::{connected, is_safe, refused, wait_for};
+use crate::client::status_query::{connected, exchange, is_safe, refused, status_request};
 use crate::config::is_loopback;
-use crate::domain::content::import::{
+use crate::domain::ids::Name;
+use crate::domain::{ClusterName, Index};
+use crate::network::tls::ClientTls;
+use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection, transfer};
+use crate::protocol::content::import::{
     Appended, FoundPost, Import, ImportItem, Listing, PostKey, PostRevision, StoredPart,
     StoredPost, StoredPosts, Survey,
 };
-use crate::domain::content::{ClusterStatus, FilePath, Upload};
-use crate::domain::ids::Name;
-use crate::domain::{ClusterName, Index, Kind, Message};
-use crate::network::tls::ClientTls;
-use crate::network::{ConnectionManager, ConnectionSettings, TCPConnection, transfer};
+use crate::protocol::content::{ClusterStatus, FilePath, Upload};
+use crate::protocol::{Code, FromEvent, Request};
 use crate::system::threads::Threads;
 
 /// A request is sent once its items have this many bytes. With the largest item it stays below the limit of a frame.
@@ -86,13 +87,12 @@ impl Link {
     pub(super) fn survey(&mut self) -> Result<Survey, ImportError> {
         let mut all = Survey::default();
         loop {
-            let answer = self.ask(&Import {
+            let page: Survey = self.ask(Import {
                 survey: true,
                 access: true,
                 after: all.facts.last().cloned(),
                 ..Import::default()
             })?;
-            let page: Survey = answer.content.parse().map_err(unexpected)?;
             if page.facts.is_empty() {
                 return Ok(Survey { facts: all.facts, ..page });
             }
@@ -119,7 +119,7 @@ impl Link {
     /// Returns when all items are committed.
     pub(super) fn flush(&mut self) -> Result<(), ImportError> {
         let (items, _) = std::mem::take(&mut self.batch);
-        self.ask(&Import { items, ..Import::default() }).map(drop)
+        self.ask(Import { items, ..Import::default() })
     }
 
     /// The index of the post with this `key` in the room `source`, if that post was added.
@@ -150,11 +150,7 @@ impl Link {
         let (mut all, mut next) = (Vec::new(), Some(0));
         while let Some(after) = next {
             let list = Some(Listing { room: source.into(), after, as_of });
-            let page: StoredPosts = self
-                .ask(&Import { list, ..Import::default() })?
-                .content
-                .parse()
-                .map_err(unexpected)?;
+            let page: StoredPosts = self.ask(Import { list, ..Import::default() })?;
             all.extend(page.posts);
             next = page.next;
         }
@@ -173,15 +169,13 @@ impl Link {
             };
             let revisions: Vec<_> = rest.iter().take_while(fits).cloned().collect();
             rest = &rest[revisions.len()..];
-            let answer = self.ask(&Import { revisions, ..Import::default() })?;
-            last = answer.content.parse::<Appended>().map_err(unexpected)?.index;
+            last = self.ask::<Appended>(Import { revisions, ..Import::default() })?.index;
         }
         Ok(last)
     }
 
     fn find(&mut self, source: String, key: PostKey) -> Result<FoundPost, ImportError> {
-        let answer = self.ask(&Import { find: Some((source, key)), ..Import::default() })?;
-        answer.content.parse().map_err(unexpected)
+        self.ask(Import { find: Some((source, key)), ..Import::default() })
     }
 
     /// Stores `bytes` on a majority, as a file of the account `by`. Returns its number.
@@ -194,8 +188,9 @@ impl Link {
         let (size, (mut items, _)) = (upload.size, std::mem::take(&mut self.batch));
         // The answer is about the last item.
         items.push(ImportItem::File(by.clone(), upload));
-        let answer = self.ask(&Import { items, ..Import::default() })?;
-        let FilePath { file, path } = answer.content.parse().map_err(unexpected)?;
+        let reserved: Option<FilePath> = self.ask(Import { items, ..Import::default() })?;
+        let FilePath { file, path } =
+            reserved.ok_or_else(|| unexpected("it has no path for the file"))?;
         self.at_any_server(|link| {
             // This checks the server.
             link.connection()?;
@@ -208,12 +203,10 @@ impl Link {
         })
     }
 
-    fn ask(&mut self, import: &Import) -> Result<Message, ImportError> {
+    fn ask<T: FromEvent>(&mut self, import: Import) -> Result<T, ImportError> {
         self.requests += 1;
-        let request = Message::of(Kind::Import, "").with_id(self.requests.to_string());
-        let request = request.with_content(import);
-        let wanted = if import.survey { request.kind() } else { Kind::Ack };
-        self.at_any_server(|link| exchange(&*link.connection()?, &request, wanted))
+        let request = Request::Import(import.into()).with_id(self.requests.to_string());
+        self.at_any_server(|link| exchange(&*link.connection()?, &request))
     }
 
     /// Repeats `talk` with the servers in turn, until it succeeds or is refused for good.
@@ -231,7 +224,7 @@ impl Link {
             tries += 1;
             let may_pass = match &error {
                 // A server closes a connection that has been idle.
-                QueryError::Refused(it) => it.retryable || it.code == "HELLO_TIMEOUT",
+                QueryError::Refused(it) => it.retryable || it.code == Code::HelloTimeout,
                 QueryError::Io(it) if it.kind() == ErrorKind::PermissionDenied => false,
                 QueryError::Io(_) => self.has_answered || tries < self.addresses.len(),
             };
@@ -252,18 +245,16 @@ impl Link {
         conn.set_read_timeout(Some(ANSWER_TIMEOUT))?;
         if !is_safe(&conn) {
             return Err(refused(
-                "NOT_ALLOWED",
+                Code::NotAllowed,
                 "an import to another machine needs the cluster's key: give --key-file",
             ));
         }
-        let question = Message::of(Kind::Status, "").with_id("status");
-        let answer = exchange(&conn, &question, Kind::Status)?;
-        let status: ClusterStatus = answer.content.parse().map_err(io::Error::other)?;
+        let status: ClusterStatus = exchange(&conn, &status_request())?;
         let wanted = self.cluster.get_or_insert_with(|| status.cluster.clone());
         if *wanted != status.cluster {
             let reason =
                 format!("this server is in the cluster {}, not in {wanted}", status.cluster);
-            return Err(refused("WRONG_CLUSTER", &reason));
+            return Err(refused(Code::WrongCluster, &reason));
         }
         self.has_answered = true;
         self.chat_url.clone_from(&status.operation.chat_url);
@@ -273,7 +264,7 @@ impl Link {
             }
         }
         // The server takes long requests only after a short one.
-        exchange(&conn, &Message::of(Kind::Import, "").with_id("begin"), Kind::Ack)?;
+        exchange::<()>(&conn, &Request::Import(Box::default()).with_id("begin"))?;
         Ok(conn)
     }
 
@@ -290,11 +281,6 @@ impl Drop for Link {
         self.disconnect();
         self.threads.stop();
     }
-}
-
-fn exchange(conn: &TCPConnection, request: &Message, wanted: Kind) -> Result<Message, QueryError> {
-    conn.send(request);
-    wait_for(conn, wanted)
 }
 
 fn unexpected(error: impl std::fmt::Display) -> ImportError {

@@ -13,18 +13,18 @@ use super::records::{Attachment, ImportError, Person, PersonKind, Post, Room, Si
 use super::report::Report;
 use super::spool::Spool;
 use super::{Options, Progress, Stage, spool_fault};
-use crate::domain::content::archive::ArchivedReferences;
-use crate::domain::content::home::{Groups, TEAM_BYTES_MAX, TeamChange};
-use crate::domain::content::import::{
-    Ages, Fact, ImportItem, ImportedPerson, Limit, PostKey, Runs, SLACK_EXPORT, Survey,
-};
-use crate::domain::content::personal::Personal;
-use crate::domain::content::timer::Timer;
-use crate::domain::content::{Profile, Role};
 use crate::domain::ids::{Name, conversation, partner};
 use crate::domain::input::language::check_tag;
 use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::visible::visible;
+use crate::protocol::content::archive::ArchivedReferences;
+use crate::protocol::content::home::{Groups, TEAM_BYTES_MAX, TeamChange};
+use crate::protocol::content::import::{
+    Ages, Fact, ImportItem, ImportedPerson, Limit, PostKey, Runs, SLACK_EXPORT, Survey,
+};
+use crate::protocol::content::personal::Personal;
+use crate::protocol::content::timer::Timer;
+use crate::protocol::content::{Profile, Role};
 use crate::server::chat_state::repeating::times_after;
 
 /// The end of the year 9999, in milliseconds since 1970.
@@ -198,7 +198,7 @@ impl<'a> Planner<'a> {
     }
 
     fn source_of(&self, kind: &str, id: &str) -> String {
-        crate::domain::content::import::source_of(&self.options.source, kind, id)
+        crate::protocol::content::import::source_of(&self.options.source, kind, id)
     }
 
     /// The name of the person `id`, who is added if the export does not list it.

@@ -10,13 +10,13 @@ use super::records::{self, Attachment, Export, FILES_OF_OTHERS, ImportError, Pos
 use super::spool::Sorted;
 use super::{Progress, Stage, spool_fault};
 use crate::domain::Index;
-use crate::domain::content::extras::Extras;
-use crate::domain::content::import::{ImportItem, ImportedPost, PostKey};
-use crate::domain::content::link_preview::LinkPreview;
-use crate::domain::content::{Reaction, Upload};
 use crate::domain::emoji::as_reaction;
 use crate::domain::formatting::{is_code, without_ansi};
 use crate::domain::ids::Name;
+use crate::protocol::content::extras::Extras;
+use crate::protocol::content::import::{ImportItem, ImportedPost, PostKey};
+use crate::protocol::content::link_preview::LinkPreview;
+use crate::protocol::content::{Reaction, Upload};
 use crate::server::chat_state::files::{NAME_BYTES_MAX, OF_MESSAGE_MAX};
 use crate::server::chat_state::messages::pins::PINS_MAX;
 use crate::server::chat_state::messages::revisions::{EMOJI_MAX, REACTIONS_MAX};

@@ -14,13 +14,13 @@ use std::io::Read;
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::content::archive::ArchivedReferences;
-use crate::domain::content::extras::Extras;
-use crate::domain::content::home::Groups;
-use crate::domain::content::import::RoomRights;
-use crate::domain::content::personal::Personal;
-use crate::domain::content::timer::Timer;
-use crate::domain::content::{Role, Rule};
+use crate::protocol::content::archive::ArchivedReferences;
+use crate::protocol::content::extras::Extras;
+use crate::protocol::content::home::Groups;
+use crate::protocol::content::import::RoomRights;
+use crate::protocol::content::personal::Personal;
+use crate::protocol::content::timer::Timer;
+use crate::protocol::content::{Role, Rule};
 
 /// Why an import cannot go on: a sentence for the operator, with the entry or line, and what to do.
 #[derive(Debug, thiserror::Error)]
@@ -212,7 +212,7 @@ pub(crate) struct Post {
     pub(crate) text: String,
     /// Whether it says what the sender does, as `/me` does.
     pub(crate) is_action: bool,
-    pub(crate) poll: Option<crate::domain::content::poll::Poll>,
+    pub(crate) poll: Option<crate::protocol::content::poll::Poll>,
     /// For a reply: the id of the root of its thread.
     pub(crate) thread: Option<String>,
     /// The time of that root, by which it is found if an earlier export had it.
@@ -228,7 +228,7 @@ pub(crate) struct Post {
     /// The ids of the people for whom this is the first unread message of its room.
     pub(crate) first_unread_of: Vec<String>,
     /// The ids of the people who have it unread in their inboxes, each with the reason.
-    pub(crate) unread_in_inbox_of: Vec<(String, crate::domain::content::Reason)>,
+    pub(crate) unread_in_inbox_of: Vec<(String, crate::protocol::content::Reason)>,
     pub(crate) attachments: Vec<Attachment>,
     /// `None` unless the export is an archive of Roundtable. Only there does a link name a message of the export.
     pub(crate) references: Option<ArchivedReferences>,

@@ -4,10 +4,10 @@ use super::plan::PlannedRoom;
 use super::posts::Sender;
 use super::records::ImportError;
 use crate::domain::Index;
-use crate::domain::content::archive::{ArchivedQuote, ArchivedReferences};
-use crate::domain::content::import::{ImportItem, PostKey};
-use crate::domain::content::quotation::Reference;
 use crate::domain::message_link::links_in;
+use crate::protocol::content::archive::{ArchivedQuote, ArchivedReferences};
+use crate::protocol::content::import::{ImportItem, PostKey};
+use crate::protocol::content::quotation::Reference;
 use crate::server::chat_state::imports::fingerprint_of;
 
 /// The first entry of a log is never a message. A link with this index says that its message is gone.

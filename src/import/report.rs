@@ -4,9 +4,9 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
-use crate::domain::content::home::TeamChange;
-use crate::domain::content::import::{Ages, ImportItem};
-use crate::domain::content::timer::Purpose;
+use crate::protocol::content::home::TeamChange;
+use crate::protocol::content::import::{Ages, ImportItem};
+use crate::protocol::content::timer::Purpose;
 
 /// How many examples of one kind are shown.
 const EXAMPLES_MAX: usize = 3;

@@ -1,4 +1,4 @@
-//! Reads an [archive](crate::domain::content::archive) of Roundtable.
+//! Reads an [archive](crate::protocol::content::archive) of Roundtable.
 
 use std::path::Path;
 
@@ -10,12 +10,12 @@ use super::records::{
     Attachment, Export, ImportError, Opened, Person, PersonKind, Post, Reaction, Room, RoomKind,
     Sink,
 };
-use crate::domain::content::archive::{
+use crate::domain::input::json::{check, count};
+use crate::protocol::content::archive::{
     ArchivedFile, ArchivedMessage, ArchivedPerson, ArchivedRoom, ArchivedTimer, EMOJI, FORMAT,
     MANIFEST, MESSAGES, Manifest, PEOPLE, ROOMS, TIMERS,
 };
-use crate::domain::content::import::Readers;
-use crate::domain::input::json::{check, count};
+use crate::protocol::content::import::Readers;
 
 struct Roundtable(Archive);
 

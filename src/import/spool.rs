@@ -10,7 +10,7 @@ use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::FileExt;
 
 use super::records::Post;
-use crate::domain::content::import::PostKey;
+use crate::protocol::content::import::PostKey;
 
 /// Where a post is in the file.
 #[derive(Clone, Copy, Debug)]

@@ -28,9 +28,9 @@ use super::connection_manager::ConnectionManager;
 use super::tcp_connection::TCPConnection;
 use super::transport::ConnId;
 use super::turns::{Source, Turns};
-use crate::domain::content::Limit;
-use crate::error::RequestError;
 use crate::network::fairness::remote_source;
+use crate::protocol::Refusal;
+use crate::protocol::content::Limit;
 use crate::system::{logging, threads};
 
 /// One in 64 unidentified connections is closed at a time. Each takes a moment to end, and new ones wait for that.
@@ -206,7 +206,8 @@ impl ConnectionManager {
     /// Sends `socket` the error that there is no room. Never blocks, and needs no thread.
     fn turn_away(&self, mut socket: TcpStream, reason: String) {
         self.note_refusal(&reason);
-        let mut line = too_many(reason).to_message(&self.settings.sender_id).to_frame().to_vec();
+        let mut line =
+            too_many(reason).to_message(&self.settings.sender_id, "").to_frame().to_vec();
         line.push(b'\n');
         // The error is lost if the socket is gone or cannot take it at once.
         let told = socket.set_nonblocking(true).and_then(|()| socket.write_all(&line));
@@ -288,7 +289,7 @@ impl ConnectionManager {
             }
             // Blocks shared with other connections are freed later. Then the next call closes more.
             used = used.saturating_sub(bytes);
-            let error = RequestError::BuffersFull { bytes, bytes_max: budget.bytes_max() };
+            let error = Refusal::buffers_full(bytes, budget.bytes_max());
             log::debug!("closing {}: {error}", conn.peer());
             conn.cut_off(&error);
             self.door.cut_off.fetch_add(1, Ordering::Relaxed);
@@ -320,8 +321,8 @@ const PER_ADDRESS: &str = " (--connections-per-address)";
 pub(crate) const CLIENT_SETTINGS: [&str; 2] = [IN_ALL, PER_ADDRESS];
 
 /// `TOO_MANY_CONNECTIONS` that answers no request.
-fn too_many(reason: String) -> RequestError {
-    RequestError::TooManyConnections { message_id: String::new(), reason }
+fn too_many(reason: String) -> Refusal {
+    Refusal::too_many_connections(reason)
 }
 
 #[cfg(test)]

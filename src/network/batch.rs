@@ -9,9 +9,7 @@
 //! slow, so plain CHATs share one string.
 
 use super::tcp_connection::Party;
-use crate::domain::message::check_envelope;
-use crate::domain::{Chat, Message};
-use crate::error::RequestError;
+use crate::protocol::{Chat, Envelope, Malformed, Message, Refusal, Request, check_envelope};
 
 /// The frames that a connection brought with one read.
 #[derive(Debug, Default)]
@@ -31,8 +29,9 @@ enum Frame {
         start: usize,
         ends: [usize; 4],
     },
-    Message(Box<Message>),
-    Fault(Box<RequestError>),
+    Message(Box<Envelope>),
+    Request(Box<Message<Request>>),
+    Fault(Malformed),
 }
 
 /// A frame that was received.
@@ -41,9 +40,11 @@ pub enum Inbound<'a> {
     /// A CHAT with all its fields.
     Chat(Chat<'a>),
     /// Any other message.
-    Message(&'a Message),
+    Message(&'a Envelope),
+    /// What a gateway in this process asks for.
+    Request(&'a Message<Request>),
     /// The error in an invalid frame.
-    Fault(&'a RequestError),
+    Fault(&'a Message<Refusal>),
 }
 
 impl Batch {
@@ -73,6 +74,7 @@ impl Batch {
         Some(match self.frames.get(index)? {
             Frame::Chat { start, ends } => Inbound::Chat(self.chat(*start, ends)),
             Frame::Message(msg) => Inbound::Message(msg),
+            Frame::Request(msg) => Inbound::Request(msg),
             Frame::Fault(error) => Inbound::Fault(error),
         })
     }
@@ -108,14 +110,22 @@ impl Batch {
         if let Some(chat) = plain {
             return self.push_chat(&chat);
         }
-        self.push(Message::decode(frame).and_then(|msg| msg.check_id().map(|()| msg)));
+        self.push(Envelope::receive(frame));
     }
 
     /// Appends a message, or the error in one.
-    pub fn push(&mut self, item: Result<Message, RequestError>) {
+    pub fn push(&mut self, item: Result<Envelope, Malformed>) {
         match item {
             Ok(msg) => self.frames.push(Frame::Message(msg.into())),
-            Err(error) => self.frames.push(Frame::Fault(error.into())),
+            Err(error) => self.frames.push(Frame::Fault(error)),
+        }
+    }
+
+    /// Appends the request of a gateway.
+    pub(crate) fn push_request(&mut self, request: Message<Request>) {
+        match Chat::of(&request) {
+            Some(chat) => self.push_chat(&chat),
+            None => self.frames.push(Frame::Request(request.into())),
         }
     }
 
@@ -133,21 +143,25 @@ impl Batch {
     }
 
     /// The error of the last frame, if it closes the connection.
-    pub(crate) fn closing_fault(&self) -> Option<&RequestError> {
+    pub(crate) fn closing_fault(&self) -> Option<&Refusal> {
         match self.frames.last() {
-            Some(Frame::Fault(error)) => Some(&**error).filter(|error| error.closes()),
+            Some(Frame::Fault(error)) => {
+                Some(&error.content).filter(|refusal| refusal.code.closes())
+            }
             _ => None,
         }
     }
 }
 
+#[cfg(any(test, fuzzing))]
 impl Inbound<'_> {
     /// A copy of the message, or the error.
-    pub(crate) fn to_message(&self) -> Result<Message, RequestError> {
+    pub(crate) fn to_message(&self) -> Result<Envelope, Malformed> {
         match self {
-            Self::Chat(chat) => Ok(chat.to_message()),
+            Self::Chat(chat) => Ok(chat.to_message().to_envelope()),
             Self::Message(msg) => Ok((*msg).clone()),
-            Self::Fault(error) => Err((*error).clone()),
+            Self::Request(msg) => Ok(msg.to_envelope()),
+            Self::Fault(error) => Err((*error).clone().into()),
         }
     }
 }
@@ -155,12 +169,9 @@ impl Inbound<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::Kind;
 
-    fn chat(id: &str, text: &str) -> Message {
-        let mut msg = Message::of(Kind::Chat, "alice").with_id(id).in_room("lobby");
-        msg.content = text.into();
-        msg
+    fn chat(id: &str, text: &str) -> Envelope {
+        Envelope::typed("CHAT", "alice").with_id(id).in_room("lobby").with_content(text)
     }
 
     #[test]
@@ -177,7 +188,7 @@ mod tests {
         let seen: Vec<_> = batch.iter().map(|frame| frame.to_message()).collect();
         assert_eq!(seen[..3], msgs.map(Ok));
         assert!(seen[3].is_err() && seen[4].is_err() && batch.len() == 5);
-        assert_eq!(batch.closing_fault().map(RequestError::code), Some("INVALID_JSON"));
+        assert_eq!(batch.closing_fault().map(|fault| fault.code.as_str()), Some("INVALID_JSON"));
         let texts = |first| batch.chats(first).map(|chat| chat.text).collect::<Vec<_>>();
         assert_eq!((texts(0), texts(1), texts(2)), (vec!["hello", ""], vec![""], vec![]));
         assert!(batch.get(5).is_none());

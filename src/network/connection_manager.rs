@@ -34,9 +34,10 @@ use super::pacer::{Pace, Pacer};
 use super::tcp_connection::{ConnectionSettings, Party, TCPConnection};
 use super::tls::PublicCertificate;
 use super::transport::{ConnId, Network, Transport};
-use crate::domain::content::Limit;
+use crate::domain::NodeId;
 use crate::domain::fast_map::FastHash;
-use crate::domain::{Frame, Kind, Message, NodeId};
+use crate::protocol::content::Limit;
+use crate::protocol::{Envelope, Event, Frame, Message, PeerMessage};
 use crate::system::threads::Threads;
 
 /// How long dialling one address may take.
@@ -78,7 +79,7 @@ pub struct ConnectionManager {
 }
 
 /// A message to send over UDP; to everyone on the discovery port when the address is `None`.
-pub type Datagram = (Message, Option<SocketAddr>);
+pub type Datagram = (Envelope, Option<SocketAddr>);
 
 #[derive(Debug)]
 enum Binding {
@@ -225,7 +226,7 @@ impl ConnectionManager {
         for conn in due.into_iter().filter_map(|conn| self.connection(conn)) {
             conn.flush();
         }
-        let pulse = Message::of(Kind::Ack, &*self.settings.sender_id).to_frame();
+        let pulse = Message::new(&*self.settings.sender_id, PeerMessage::Pulse).to_frame();
         self.pacer.tick(&pulse).iter().for_each(|conn| conn.flush());
     }
 
@@ -306,7 +307,7 @@ impl ConnectionManager {
 }
 
 impl Transport for ConnectionManager {
-    fn send_to_node(&self, node_id: &NodeId, msg: &Message) {
+    fn send_to_node(&self, node_id: &NodeId, msg: &Message<PeerMessage>) {
         if let Some(conn) = self.peer(node_id) {
             self.queue(&conn, &msg.to_frame());
         }
@@ -318,7 +319,7 @@ impl Transport for ConnectionManager {
         }
     }
 
-    fn broadcast_to_all(&self, msg: &Message) {
+    fn broadcast_to_all(&self, msg: &Message<PeerMessage>) {
         let peers: Vec<_> = self.active_connections_peer_to_peer.lock().values().cloned().collect();
         let frame = msg.to_frame();
         for conn in peers {
@@ -332,6 +333,13 @@ impl Network for ConnectionManager {
         if let Some(conn) = self.connection(conn) {
             self.queue(&conn, frame);
         }
+    }
+
+    fn send_event(&self, conn: ConnId, event: Message<Event>) -> usize {
+        let Some(conn) = self.connection(conn) else { return 0 };
+        let bytes = conn.queue_event(event);
+        self.flusher.mark(&conn);
+        bytes
     }
 
     fn send_to_conns(&self, conns: &[ConnId], frames: Frames) {
@@ -482,7 +490,7 @@ impl Network for ConnectionManager {
         self.dials.lock().push(address.into());
     }
 
-    fn send_udp(&self, msg: &Message, to: Option<SocketAddr>) {
+    fn send_udp(&self, msg: &Envelope, to: Option<SocketAddr>) {
         self.datagrams.lock().push((msg.clone(), to));
     }
 }

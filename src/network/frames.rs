@@ -11,6 +11,8 @@ use std::sync::Arc;
 
 use super::budget::{Budget, Share};
 use super::framing::{Framing, PREFIX_BYTES};
+use super::translator::notice_in;
+use crate::protocol::{Event, Message};
 
 /// A list of JSON objects, each to be sent as a frame.
 #[derive(Debug, Default)]
@@ -35,7 +37,8 @@ pub(crate) struct Blocks {
     prefixed: Arc<Block>,
     lines: Option<Arc<Block>>,
     web_socket: Option<Arc<Block>>,
-    /// For clients of other protocols, by variant.
+    /// For clients of other protocols: the decoded frames, and their lines by variant.
+    notices: Option<Arc<[Message<Event>]>>,
     converted: Vec<(u32, Arc<Block>)>,
     budget: Option<Arc<Budget>>,
 }
@@ -140,6 +143,7 @@ impl Blocks {
             prefixed: frames.prefixed.into(),
             lines: None,
             web_socket: None,
+            notices: None,
             converted: Vec::new(),
             budget: None,
         }
@@ -156,18 +160,24 @@ impl Blocks {
         self.prefixed.bodies()
     }
 
-    /// The block of what `convert` makes of each frame's body. It is the same for all connections of one `variant`.
+    /// The notices in the frames. They are decoded once for all connections.
+    pub(crate) fn notices(&mut self) -> Arc<[Message<Event>]> {
+        let decode = || self.prefixed.bodies().filter_map(notice_in).collect();
+        Arc::clone(self.notices.get_or_insert_with(decode))
+    }
+
+    /// The block of what `convert` makes of each of the [`notices`](Self::notices). It is the same for all connections of one `variant`.
     pub(crate) fn converted(
         &mut self,
         variant: u32,
-        convert: impl Fn(&[u8]) -> Vec<u8>,
+        convert: impl Fn(&Message<Event>) -> Vec<u8>,
     ) -> Arc<Block> {
         if let Some((_, block)) = self.converted.iter().find(|(known, _)| *known == variant) {
             return Arc::clone(block);
         }
         let mut block = Block::default();
-        for body in self.prefixed.bodies() {
-            block.bytes.extend(convert(body));
+        for notice in self.notices().iter() {
+            block.bytes.extend(convert(notice));
             block.ends.push(block.bytes.len());
         }
         let block = block.shared(self.budget.as_ref());

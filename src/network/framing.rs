@@ -16,8 +16,7 @@
 
 use super::batch::Batch;
 use super::web_socket::{self, Unwrapper};
-use crate::domain::Message;
-use crate::error::RequestError;
+use crate::protocol::{Code, Envelope, Malformed, Refusal};
 
 /// Longest frame unless a setting says otherwise, in bytes of JSON.
 pub const FRAME_BYTES_MAX: usize = 1024 * 1024;
@@ -49,11 +48,11 @@ pub enum Framing {
 
 impl Framing {
     /// The framing of a connection whose first byte is `first_byte`.
-    pub(crate) fn from_first_byte(first_byte: u8) -> Result<Self, RequestError> {
+    pub(crate) fn from_first_byte(first_byte: u8) -> Result<Self, Refusal> {
         match first_byte {
             b'{' => Ok(Self::Lines),
             0..0x20 => Ok(Self::LengthPrefixed),
-            _ => Err(RequestError::InvalidFraming { first_byte }),
+            _ => Err(Refusal::invalid_framing(first_byte)),
         }
     }
 
@@ -262,10 +261,10 @@ impl Decoder {
     }
 
     /// Returns the next message, or the error in it. `None` until more bytes come, and always after an error that
-    /// [closes](RequestError::closes) the connection.
-    pub fn next_message(&mut self) -> Option<Result<Message, RequestError>> {
-        let item = self.next_frame(Message::decode)?.and_then(|decoded| decoded);
-        self.failed = item.as_ref().is_err_and(RequestError::closes);
+    /// [closes](Code::closes) the connection.
+    pub fn next_message(&mut self) -> Option<Result<Envelope, Malformed>> {
+        let item = self.next_frame(Envelope::decode)?.unwrap_or_else(|refusal| Err(refusal.into()));
+        self.failed = item.as_ref().is_err_and(|fault| fault.content.code.closes());
         Some(item)
     }
 
@@ -279,18 +278,17 @@ impl Decoder {
             Some(Ok(bytes)) if bytes <= waste::ENVELOPE_BYTES => self.account(bytes),
             Some(Ok(bytes)) => self.account_frame(bytes, batch.get(batch.len() - 1)),
             // A message before this frame can raise the limit. So the frame is checked again with the next batch.
-            Some(Err(RequestError::FrameTooLong { .. })) if !batch.is_empty() => return false,
-            Some(Err(error)) => batch.push(Err(error)),
+            Some(Err(Refusal { code: Code::FrameTooLong, .. })) if !batch.is_empty() => {
+                return false;
+            }
+            Some(Err(error)) => batch.push(Err(error.into())),
         }
         self.failed = batch.closing_fault().is_some();
         true
     }
 
     /// Applies `decode` to the next frame. An error means that no more frames follow.
-    fn next_frame<T>(
-        &mut self,
-        decode: impl FnOnce(&[u8]) -> T,
-    ) -> Option<Result<T, RequestError>> {
+    fn next_frame<T>(&mut self, decode: impl FnOnce(&[u8]) -> T) -> Option<Result<T, Refusal>> {
         if self.failed {
             self.consume(self.buffered());
             return None;
@@ -309,7 +307,7 @@ impl Decoder {
         }
     }
 
-    fn next_line<T>(&mut self, decode: impl FnOnce(&[u8]) -> T) -> Option<Result<T, RequestError>> {
+    fn next_line<T>(&mut self, decode: impl FnOnce(&[u8]) -> T) -> Option<Result<T, Refusal>> {
         if self.scanned == 0 {
             let blank = self.pending().iter().take_while(|c| c.is_ascii_whitespace()).count();
             self.consume(blank);
@@ -330,10 +328,7 @@ impl Decoder {
         Some(Ok(item))
     }
 
-    fn next_prefixed<T>(
-        &mut self,
-        decode: impl FnOnce(&[u8]) -> T,
-    ) -> Option<Result<T, RequestError>> {
+    fn next_prefixed<T>(&mut self, decode: impl FnOnce(&[u8]) -> T) -> Option<Result<T, Refusal>> {
         let (prefix, rest) = self.pending().split_first_chunk::<PREFIX_BYTES>()?;
         let length = u32::from_be_bytes(*prefix) as usize;
         if length > self.bytes_max {
@@ -344,8 +339,8 @@ impl Decoder {
         Some(Ok(item))
     }
 
-    fn too_long(&self, bytes: usize) -> RequestError {
-        RequestError::FrameTooLong { bytes, bytes_max: self.bytes_max }
+    fn too_long(&self, bytes: usize) -> Refusal {
+        Refusal::frame_too_long(bytes, self.bytes_max)
     }
 
     fn consume(&mut self, count: usize) {

@@ -35,9 +35,9 @@ use super::frames::{Block, Blocks};
 use super::framing::Framing;
 use super::send_queue::SendQueue;
 use super::tls::TlsSession;
-use super::translator::{Translated, Translator};
+use super::translator::{Translated, Translator, notice_in};
 use super::web_socket;
-use crate::error::RequestError;
+use crate::protocol::{Event, Message, Refusal};
 use crate::system::threads::Threads;
 
 mod writer;
@@ -174,10 +174,17 @@ impl Outgoing {
 
     /// Queues `frame` for the next [`flush`](Self::flush). The frame is lost when the connection is closing.
     pub(crate) fn queue(&self, frame: &[u8], framing: Framing) {
-        let Some(translator) = self.translator.get() else {
-            return self.queue_frame(frame, framing);
-        };
-        if translator.translate(frame, &mut |line| self.queue_line(line, framing)) {
+        if self.translator.get().is_none() {
+            self.queue_frame(frame, framing);
+        } else if let Some(notice) = notice_in(frame) {
+            self.translate(notice, framing);
+        }
+    }
+
+    /// Passes `event` to the translator, and queues the lines that it makes.
+    pub(crate) fn translate(&self, event: Message<Event>, framing: Framing) {
+        let send = &mut |line: &[u8]| self.queue_line(line, framing);
+        if self.translator.get().is_some_and(|translator| translator.translate(event, send)) {
             self.resume();
         }
     }
@@ -237,7 +244,7 @@ impl Outgoing {
         }
         let bytes_max = state.bytes_max;
         if state.overflow == Overflow::SlowConsumer {
-            self.cut_off(state, &RequestError::SlowConsumer { bytes_max }, framing);
+            self.cut_off(state, &Refusal::slow_consumer(bytes_max), framing);
             info!(
                 "{} reads too slowly: more than {bytes_max} bytes are unread; closing it",
                 self.peer
@@ -250,11 +257,11 @@ impl Outgoing {
     }
 
     /// Drops the frames that are not partly sent. The next [`flush`](Self::flush) sends `error` and closes.
-    fn cut_off(&self, mut state: MutexGuard<'_, State>, error: &RequestError, framing: Framing) {
+    fn cut_off(&self, mut state: MutexGuard<'_, State>, error: &Refusal, framing: Framing) {
         state.queue.cut();
         state.is_cut = true;
         match self.translator.get() {
-            None => state.queue.push(&error.to_message(&self.sender_id).to_frame(), framing),
+            None => state.queue.push(&error.to_message(&self.sender_id, "").to_frame(), framing),
             Some(translator) => state.queue.push(&translator.last_words(error), framing),
         }
         if matches!(framing, Framing::WebSocket | Framing::BinaryWebSocket) {
@@ -267,7 +274,7 @@ impl Outgoing {
     }
 
     /// Drops the queue of a client, sends `error` and closes. Does nothing for a server, or if the connection is closing.
-    pub(crate) fn give_up(self: &Arc<Self>, error: &RequestError, framing: Framing) {
+    pub(crate) fn give_up(self: &Arc<Self>, error: &Refusal, framing: Framing) {
         let state = self.state.lock();
         if state.overflow == Overflow::SlowConsumer && !state.is_closing() {
             self.cut_off(state, error, framing);

@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 
 use super::tcp_connection::TCPConnection;
 use super::transport::ConnId;
-use crate::domain::Frame;
+use crate::protocol::Frame;
 
 /// How often a connection gets the frames that its client is not waiting for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -10,16 +10,14 @@ use log::{Level, debug, log_enabled, trace};
 use super::batch::Batch;
 use super::connection_manager::ConnectionManager;
 use super::tcp_connection::{Opening, TCPConnection};
-use crate::domain::Message;
-use crate::domain::message::without_secrets;
-use crate::error::RequestError;
+use crate::protocol::Refusal;
 use crate::system::limits::THREADS_REMEDY;
 
 /// What a reader thread passes to its callback.
 #[derive(Debug)]
 pub enum Received {
     /// All frames that one read completed, in order; never empty. An error that
-    /// [closes](crate::error::RequestError::closes) the connection is always the last item: queue the reply now.
+    /// [closes](crate::protocol::Code::closes) the connection is always the last item: queue the reply now.
     Batch(Batch),
     /// The first call, if the connection begins with HTTP. Serve it with [`receive_raw`](TCPConnection::receive_raw) and
     /// [`write_raw`](TCPConnection::write_raw). Batches follow if that ended with an [`upgrade`](TCPConnection::upgrade) and the callback
@@ -46,8 +44,8 @@ impl ConnectionManager {
         let body = move || manager.read_connection(&reader, callback);
         self.threads.spawn_spare(&format!("reader-{}", conn.peer()), body).inspect_err(|error| {
             self.note_refusal(&format!("cannot start a thread: {error} ({THREADS_REMEDY})"));
-            let reason = "this server cannot start a thread for another connection".into();
-            conn.dismiss(&RequestError::TooManyConnections { message_id: String::new(), reason });
+            let reason = "this server cannot start a thread for another connection";
+            conn.dismiss(&Refusal::too_many_connections(reason));
             self.forget(conn.id());
         })
     }
@@ -85,8 +83,8 @@ impl ConnectionManager {
                 return "served by IRC".into();
             }
             Ok(Opening::Messages) if self.must_encrypt(conn) => {
-                let error = RequestError::TlsNeeded;
-                conn.queue(&error.to_message(&self.settings.sender_id).to_frame());
+                let error = Refusal::tls_needed();
+                conn.queue(&error.to_message(&self.settings.sender_id, "").to_frame());
                 return error.to_string();
             }
             Ok(Opening::Messages) => {}
@@ -126,9 +124,7 @@ fn read_batches(
 fn trace_batch(conn: &TCPConnection, batch: &Batch) {
     if log_enabled!(Level::Trace) {
         for frame in batch.iter() {
-            let msg = frame.to_message();
-            let text = msg.as_ref().map_or_else(ToString::to_string, Message::serialize);
-            trace!("{} from {}: {}", conn.id(), conn.peer(), without_secrets(&text));
+            trace!("{} from {}: {frame:?}", conn.id(), conn.peer());
         }
     }
 }

@@ -24,9 +24,7 @@ use super::outgoing::{Outgoing, Overflow, is_timeout};
 use super::translator::Translator;
 use super::transport::ConnId;
 use super::turns::Turn;
-use crate::domain::Message;
-use crate::domain::message::without_secrets;
-use crate::error::RequestError;
+use crate::protocol::{Body, ENVELOPE_BYTES, Envelope, Event, Malformed, Message, Refusal};
 use crate::system::threads::Threads;
 
 mod opening;
@@ -63,9 +61,9 @@ pub enum ReceiveError {
     /// ([`ErrorKind::TimedOut`]; no data is lost, receive again).
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// The other side sent an invalid message. Continue unless the error [closes](RequestError::closes) the connection.
+    /// The other side sent an invalid message. Continue unless the error [closes](crate::protocol::Code::closes) the connection.
     #[error(transparent)]
-    Request(RequestError),
+    Request(Malformed),
 }
 
 /// The kind of program at the other end of a connection.
@@ -202,18 +200,28 @@ impl TCPConnection {
     }
 
     /// Sends `msg`. What the socket does not take at once is sent later, in order. Never blocks.
-    pub fn send(&self, msg: &Message) {
+    pub fn send(&self, msg: &Message<impl Body>) {
         self.queue(&msg.to_frame());
         self.flush();
     }
 
     /// Queues `frame` for the next [`flush`](Self::flush). The frame is lost when the connection is closing.
     pub(crate) fn queue(&self, frame: &[u8]) {
-        if log::log_enabled!(log::Level::Trace) {
-            let text = String::from_utf8_lossy(frame);
-            log::trace!("{} to {}: {}", self.id, self.peer, without_secrets(&text));
-        }
+        log::trace!("{} to {}: {:?}", self.id, self.peer, Envelope::decode(frame));
         self.outgoing.queue(frame, self.framing());
+    }
+
+    /// The same for `event`, which a translator gets as it is. Returns its size as JSON, in bytes.
+    pub(crate) fn queue_event(&self, event: Message<Event>) -> usize {
+        if self.is_translated() {
+            log::trace!("{} to {}: {event:?}", self.id, self.peer);
+            let bytes = ENVELOPE_BYTES + event.content.bytes();
+            self.outgoing.translate(event, self.framing());
+            return bytes;
+        }
+        let frame = event.to_frame();
+        self.queue(&frame);
+        frame.len()
     }
 
     /// [`queue`](Self::queue) for several frames that other connections share.
@@ -230,9 +238,9 @@ impl TCPConnection {
     }
 
     /// Sends `error`, as far as the socket takes it at once, and closes. Never blocks, and needs no thread.
-    pub(crate) fn dismiss(&self, error: &RequestError) {
+    pub(crate) fn dismiss(&self, error: &Refusal) {
         self.outgoing
-            .queue(&error.to_message(self.outgoing.sender_id()).to_frame(), self.framing());
+            .queue(&error.to_message(self.outgoing.sender_id(), "").to_frame(), self.framing());
         self.flush();
         self.close();
     }
@@ -253,7 +261,7 @@ impl TCPConnection {
     }
 
     /// Drops the queue of this client, sends `error` and closes. Does nothing for a server.
-    pub(super) fn cut_off(&self, error: &RequestError) {
+    pub(super) fn cut_off(&self, error: &Refusal) {
         self.outgoing.give_up(error, self.framing());
     }
 
@@ -308,7 +316,7 @@ impl TCPConnection {
     }
 
     /// Waits for the next message. `None` when the other side closed.
-    pub fn receive(&self) -> Result<Option<Message>, ReceiveError> {
+    pub fn receive(&self) -> Result<Option<Envelope>, ReceiveError> {
         self.with_decoder(|decoder| {
             loop {
                 if let Some(item) = decoder.next_message() {

@@ -2,10 +2,8 @@
 //!
 //! [`ConnectionManager`](super::ConnectionManager) implements it with sockets, and an [`Outbox`] records messages for
 //! unit tests. The simulator delivers them from a queue. No method blocks, fails or calls back. A message to a node
-//! that is not connected is lost, and each [`Kind`] documents what repairs that. Messages to the same node
+//! that is not connected is lost, and each [`PeerMessage`] documents what repairs that. Messages to the same node
 //! arrive in the order in which they were sent. If the connection breaks, a message and all later ones are lost.
-//!
-//! [`Kind`]: crate::domain::Kind
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -16,19 +14,20 @@ use parking_lot::Mutex;
 
 use super::frames::Frames;
 use super::pacer::Pace;
-use crate::domain::content::Limit;
-use crate::domain::{Frame, Message, NodeId};
+use crate::domain::NodeId;
+use crate::protocol::content::Limit;
+use crate::protocol::{Envelope, Event, Frame, Message, PeerMessage};
 
 /// Sends messages to servers.
 pub trait Transport {
     /// Queues `msg` for the server `node_id`. The message is lost if there is no connection to it.
-    fn send_to_node(&self, node_id: &NodeId, msg: &Message);
+    fn send_to_node(&self, node_id: &NodeId, msg: &Message<PeerMessage>);
 
     /// [`send_to_node`](Self::send_to_node) for a message that is serialised already.
     fn send_frame_to_node(&self, node_id: &NodeId, frame: &Frame);
 
     /// Queues `msg` for every connected server.
-    fn broadcast_to_all(&self, msg: &Message);
+    fn broadcast_to_all(&self, msg: &Message<PeerMessage>);
 }
 
 /// The id of a connection in this process. Ids are never reused.
@@ -51,6 +50,13 @@ impl fmt::Display for ConnId {
 pub trait Network: Transport {
     /// Queues one serialised message on a connection to a server or a client.
     fn send_to_conn(&self, conn: ConnId, frame: &Frame);
+
+    /// Queues `event` for one client, and returns its size in bytes. A gateway in this process gets the value, and not its JSON.
+    fn send_event(&self, conn: ConnId, event: Message<Event>) -> usize {
+        let frame = event.to_frame();
+        self.send_to_conn(conn, &frame);
+        frame.len()
+    }
 
     /// Queues `frames`, in this order, on each of `conns`.
     fn send_to_conns(&self, conns: &[ConnId], frames: Frames) {
@@ -146,7 +152,7 @@ pub trait Network: Transport {
     fn dial(&self, address: &str);
 
     /// Sends `msg` to `to` over UDP, or broadcasts it to the discovery port when `to` is `None`.
-    fn send_udp(&self, msg: &Message, to: Option<SocketAddr>);
+    fn send_udp(&self, msg: &Envelope, to: Option<SocketAddr>);
 }
 
 /// The local address of each connection of an [`Outbox`].
@@ -166,11 +172,11 @@ pub struct Outbox {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Sent {
     /// `send_to_node`.
-    ToNode(NodeId, Message),
+    ToNode(NodeId, Envelope),
     /// `broadcast_to_all`.
-    ToAll(Message),
+    ToAll(Envelope),
     /// `send_to_conn`, decoded again.
-    ToConn(ConnId, Message),
+    ToConn(ConnId, Envelope),
     /// `close`.
     Close(ConnId),
     /// `resume`.
@@ -182,7 +188,7 @@ pub enum Sent {
     /// `dial`.
     Dial(String),
     /// `send_udp`.
-    Udp(Message, Option<SocketAddr>),
+    Udp(Envelope, Option<SocketAddr>),
 }
 
 impl Outbox {
@@ -208,7 +214,7 @@ impl Outbox {
     }
 
     /// Like [`take`](Self::take), but returns only the messages to servers. `None` means all servers.
-    pub fn take_to_nodes(&self) -> Vec<(Option<NodeId>, Message)> {
+    pub fn take_to_nodes(&self) -> Vec<(Option<NodeId>, Envelope)> {
         let sent = self.take();
         sent.into_iter()
             .filter_map(|sent| match sent {
@@ -225,22 +231,25 @@ impl Outbox {
 }
 
 impl Transport for Outbox {
-    fn send_to_node(&self, node_id: &NodeId, msg: &Message) {
-        self.push(Sent::ToNode(node_id.clone(), msg.clone()));
+    fn send_to_node(&self, node_id: &NodeId, msg: &Message<PeerMessage>) {
+        self.push(Sent::ToNode(node_id.clone(), msg.to_envelope()));
     }
     fn send_frame_to_node(&self, node_id: &NodeId, frame: &Frame) {
         // Recorded like a message on a connection.
-        self.send_to_node(node_id, &Message::decode(frame).expect("a serialised message"));
+        self.push(Sent::ToNode(
+            node_id.clone(),
+            Envelope::decode(frame).expect("a serialised message"),
+        ));
     }
-    fn broadcast_to_all(&self, msg: &Message) {
-        self.push(Sent::ToAll(msg.clone()));
+    fn broadcast_to_all(&self, msg: &Message<PeerMessage>) {
+        self.push(Sent::ToAll(msg.to_envelope()));
     }
 }
 
 impl Network for Outbox {
     fn send_to_conn(&self, conn: ConnId, frame: &Frame) {
         // Servers send only valid messages, and an Outbox exists in tests only.
-        let msg = Message::decode(frame).expect("a serialised message");
+        let msg = Envelope::decode(frame).expect("a serialised message");
         self.push(Sent::ToConn(conn, msg));
     }
     fn spare_bytes(&self, conn: ConnId) -> usize {
@@ -267,7 +276,7 @@ impl Network for Outbox {
     fn dial(&self, address: &str) {
         self.push(Sent::Dial(address.into()));
     }
-    fn send_udp(&self, msg: &Message, to: Option<SocketAddr>) {
+    fn send_udp(&self, msg: &Envelope, to: Option<SocketAddr>) {
         self.push(Sent::Udp(msg.clone(), to));
     }
 }
@@ -275,15 +284,15 @@ impl Network for Outbox {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::Kind;
 
     #[test]
     fn an_outbox_gives_back_what_was_sent_in_order_and_once() {
         let outbox = Outbox::new();
-        let beat = Message::of(Kind::Heartbeat, "n1");
+        let beat = Message::new("n1", PeerMessage::Heartbeat(Box::default()));
         outbox.send_to_node(&"n2".into(), &beat);
         outbox.broadcast_to_all(&beat);
         outbox.close(ConnId(7));
+        let beat = beat.to_envelope();
         let expected =
             [Sent::ToNode("n2".into(), beat.clone()), Sent::ToAll(beat), Sent::Close(ConnId(7))];
         assert_eq!(outbox.take(), expected);

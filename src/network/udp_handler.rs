@@ -30,7 +30,7 @@ use socket2::{Domain, Socket, Type};
 use super::interfaces::broadcast_addresses;
 use super::outgoing::is_timeout;
 use super::send_queue::MSG_DONTWAIT;
-use crate::domain::Message;
+use crate::protocol::Envelope;
 
 /// The longest message in a datagram, in bytes. It crosses any network without fragmentation.
 pub(crate) const DATAGRAM_BYTES_MAX: usize = 1400;
@@ -94,7 +94,7 @@ impl UDPHandler {
     pub fn listen(
         &self,
         stop: &Receiver<()>,
-        callback: impl FnMut(Message, SocketAddr) -> ControlFlow<()>,
+        callback: impl FnMut(Envelope, SocketAddr) -> ControlFlow<()>,
     ) {
         self.listen_for_floods(stop, callback, || {});
     }
@@ -104,7 +104,7 @@ impl UDPHandler {
     pub(crate) fn listen_for_floods(
         &self,
         stop: &Receiver<()>,
-        mut callback: impl FnMut(Message, SocketAddr) -> ControlFlow<()>,
+        mut callback: impl FnMut(Envelope, SocketAddr) -> ControlFlow<()>,
         mut is_flooded: impl FnMut(),
     ) {
         let (mut count, mut since) = (0, Instant::now());
@@ -132,7 +132,7 @@ impl UDPHandler {
     }
 
     /// Waits at most `timeout` for one datagram. `None` if none came or it was invalid.
-    pub fn receive(&self, timeout: Duration) -> io::Result<Option<(Message, SocketAddr)>> {
+    pub fn receive(&self, timeout: Duration) -> io::Result<Option<(Envelope, SocketAddr)>> {
         // Zero would mean no timeout.
         self.socket.set_read_timeout(Some(timeout.max(Duration::from_millis(1))))?;
         // One byte more than allowed: a datagram that fills the buffer is too long.
@@ -149,12 +149,12 @@ impl UDPHandler {
             return Ok(None);
         }
         let ignore = |error: &_| debug!("ignoring a datagram from {from}: {error}");
-        Ok(Message::decode(&buffer[..count]).inspect_err(ignore).ok().map(|msg| (msg, from)))
+        Ok(Envelope::decode(&buffer[..count]).inspect_err(ignore).ok().map(|msg| (msg, from)))
     }
 
     /// Broadcasts `msg` to `port` in all networks of this host and on its loopback. Failures are ignored: a host
     /// without a network still has its loopback.
-    pub fn broadcast(&self, msg: &Message, port: u16) {
+    pub fn broadcast(&self, msg: &Envelope, port: u16) {
         let networks = if self.is_local { Vec::new() } else { broadcast_addresses() };
         for ip in networks.into_iter().chain([BROADCAST_LOOPBACK]) {
             let to = SocketAddrV4::new(ip, port).into();
@@ -165,7 +165,7 @@ impl UDPHandler {
     }
 
     /// Sends `msg` to `to`. Fails if the message is longer than [`DATAGRAM_BYTES_MAX`].
-    pub fn send_to(&self, msg: &Message, to: SocketAddr) -> io::Result<()> {
+    pub fn send_to(&self, msg: &Envelope, to: SocketAddr) -> io::Result<()> {
         let frame = msg.to_frame();
         if frame.len() > DATAGRAM_BYTES_MAX {
             let text = format!("{} bytes, a datagram holds {DATAGRAM_BYTES_MAX}", frame.len());

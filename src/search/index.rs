@@ -32,8 +32,9 @@ use serde::{Deserialize, Serialize};
 use self::vocabulary::UsedWords;
 use super::languages::Hints;
 use super::query::row_of;
-use super::words::words;
-use crate::domain::{Index, Message};
+use super::words::words_of;
+use crate::domain::Index;
+use crate::protocol::Message;
 use crate::storage::files;
 
 mod candidates;
@@ -336,7 +337,7 @@ fn insert(db: &Connection, mut messages: Vec<(Index, i64, &Message)>) -> rusqlit
     let mut add_words = db.prepare("INSERT INTO words (rowid, row) VALUES (?, ?)")?;
     let (mut spans, mut used) = (BTreeMap::<Index, (u64, Hints)>::new(), UsedWords::default());
     for (seq, room, msg) in messages {
-        let (ms, words) = (msg.timestamp.unwrap_or(0), words(msg.content.text()));
+        let (ms, words) = (msg.timestamp.unwrap_or(0), words_of(msg.post()));
         let (hint, tag) = (Hints::of_message(words.iter()), tag_of(seq));
         let (latest, hints) = spans.entry(seq / SPAN).or_default();
         (*latest, *hints) = (ms.max(*latest), hints.or(hint));

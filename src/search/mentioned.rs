@@ -7,11 +7,11 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::words::{Word, words};
-use crate::domain::ChatText;
 use crate::domain::markup::{AtomKind, atoms_with};
 use crate::domain::mentions::TEXT_BYTES_MAX;
 use crate::domain::shown_names::ShownNames;
 use crate::domain::spelling::spellings;
+use crate::protocol::Post;
 
 /// The most people of a query. The index reads a list of messages for each.
 const PEOPLE_MAX: usize = 100;
@@ -66,9 +66,9 @@ impl Mentioned {
 
     /// The `stored` words of `content`, with display names in place of these people's mentions. Each word of such a name has the span
     /// of the user name. Empty if `content` mentions none of them.
-    pub(super) fn shown_words(&self, content: &str, stored: &[Word]) -> Vec<Word> {
+    pub(super) fn shown_words(&self, post: &Post, stored: &[Word]) -> Vec<Word> {
         let (mut shown, mut rest) = (Vec::new(), stored);
-        for (span, name) in self.mentions_in(content) {
+        for (span, name) in self.mentions_in(post) {
             shown.extend(rest.iter().take_while(|word| word.span.1 <= span.0).cloned());
             shown.extend(name.iter().map(|word| word.moved_to(span)));
             rest = &rest[rest.partition_point(|word| word.span.0 < span.1)..];
@@ -80,17 +80,17 @@ impl Mentioned {
     }
 
     /// The span of each mentioned user name in code points, with the words of the display name.
-    fn mentions_in(&self, content: &str) -> Vec<((usize, usize), &[Word])> {
+    fn mentions_in(&self, post: &Post) -> Vec<((usize, usize), &[Word])> {
         if self.shown.is_empty() {
             return Vec::new();
         }
-        let text = ChatText::parse(content).text;
+        let text = post.text();
         let text = &text[..text.floor_char_boundary(TEXT_BYTES_MAX)];
         let is_user = |name: &str| self.shown.contains_key(name);
         let atoms =
             atoms_with(text, is_user, |rest| self.rivals.leading(rest, is_user).map(str::len));
-        let skipped = text.as_ptr().addr() - content.as_ptr().addr();
-        let (mut bytes, mut points) = (0, content[..skipped].chars().count());
+
+        let (mut bytes, mut points) = (0, post.prefix().chars().count());
         let mentions = atoms.iter().filter(|atom| atom.kind == AtomKind::Name).filter_map(|atom| {
             let user = text[atom.whole.clone()].trim_start_matches(|c: char| !c.is_alphanumeric());
             let name = self.shown.get(&user.to_ascii_lowercase())?;

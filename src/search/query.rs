@@ -15,12 +15,11 @@ use jiff::tz::{Offset, TimeZone};
 
 use super::mentioned::Mentioned;
 use super::phrase::{Phrase, joined};
-use super::words::{Word, glued, words};
-use crate::domain::content::quotation::QUOTE_TAG;
-use crate::domain::content::resolve::Sought;
+use super::words::{Word, glued, words, words_of};
 use crate::domain::ids::{Name, conversation};
-use crate::domain::refusal_text::{RefusalText, sentence, text};
-use crate::domain::{ChatText, Message};
+use crate::domain::sentence::{Sentence, sentence, text};
+use crate::protocol::Message;
+use crate::protocol::content::resolve::Sought;
 
 /// The longest query, in characters.
 const CHARS_MAX: usize = 256;
@@ -64,7 +63,7 @@ pub(crate) enum QueryFault {
 
 impl QueryFault {
     /// What the chat page translates. Only a program meets a fault without a text.
-    pub(crate) fn text(&self) -> Option<RefusalText> {
+    pub(crate) fn text(&self) -> Option<Sentence> {
         Some(match self {
             Self::TooLong => {
                 text!("the query has more than {count} characters; shorten it", count = CHARS_MAX)
@@ -72,7 +71,7 @@ impl QueryFault {
             Self::TooManyWords => {
                 text!("the query has more than {count} words; shorten it", count = WORDS_MAX)
             }
-            Self::Filter(sentence) => RefusalText::fixed(sentence),
+            Self::Filter(sentence) => Sentence::fixed(sentence),
             Self::NoTimeZone => return None,
         })
     }
@@ -113,7 +112,7 @@ pub(super) struct Parsed {
 
 impl Parsed {
     pub(super) fn of(msg: &Message, files: &str) -> Self {
-        Self { words: words(msg.content.text()), files: words(files) }
+        Self { words: words_of(msg.post()), files: words(files) }
     }
 }
 
@@ -310,7 +309,7 @@ impl Query {
             return None;
         }
         let (Parsed { words, files }, mut marks) = (parsed, Vec::new());
-        let shown = self.mentioned.shown_words(msg.content.text(), words);
+        let shown = self.mentioned.shown_words(msg.post(), words);
         for signed in &self.signed {
             let is_it = |word: &&Word| word.signed().as_ref() == Some(signed);
             words.iter().chain(files).find(is_it)?;
@@ -439,13 +438,11 @@ fn fault_of_filter(term: &str) -> Option<QueryFault> {
 
 /// Whether `msg` has `what`, one of [`HAS`].
 fn has(msg: &Message, what: &str) -> bool {
-    let said = ChatText::parse(msg.content.text());
+    let said = msg.post();
     match what {
         "file" => !said.files().is_empty(),
-        "file-or-quote" => {
-            !said.files().is_empty() || said.client_tags().any(|(name, _)| name == QUOTE_TAG)
-        }
-        _ => ["http://", "https://", "www."].iter().any(|it| said.text.contains(it)),
+        "file-or-quote" => !said.files().is_empty() || said.is_quoting(),
+        _ => ["http://", "https://", "www."].iter().any(|it| said.text().contains(it)),
     }
 }
 
@@ -501,7 +498,7 @@ pub(crate) fn check(text: &str) {
         .iter()
         .flat_map(|phrase| &phrase.words)
         .for_each(|word| super::similar::check(word));
-    let chat = Message::of(crate::domain::Kind::Chat, "alice").in_room("lobby");
+    let chat = Message::of(crate::protocol::RecordType::Chat, "alice").in_room("lobby");
     let marks = query.marks(&Message { content: text.into(), ..chat }, "").unwrap_or_default();
     let ends: Vec<usize> = marks.iter().flat_map(|(start, end)| [*start, *end]).collect();
     assert!(ends.is_sorted_by(|a, b| a < b) && ends.last() <= Some(&text.chars().count()));
@@ -510,6 +507,7 @@ pub(crate) fn check(text: &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::protocol::RecordType;
 
     #[test]
     fn a_date_has_the_offset_of_its_own_day() {
@@ -525,7 +523,6 @@ mod tests {
             (ms("2026-07-14T22:00Z"), ms("2026-12-14T23:00Z"))
         );
     }
-    use crate::domain::Kind;
 
     fn parse(text: &str) -> Query {
         Query::parse(text, "carol", 60).unwrap()
@@ -581,7 +578,7 @@ mod tests {
 
     #[test]
     fn marks_are_in_order_and_apart() {
-        let chat = Message::of(Kind::Chat, "bob").in_room("lobby");
+        let chat = Message::of(RecordType::Chat, "bob").in_room("lobby");
         let chat = Message { content: "🎉 Green téapot, green tea".into(), ..chat };
         let marks = |text| parse(text).marks(&chat, "");
         assert_eq!(marks("tea"), Some(vec![(8, 14), (22, 25)]));

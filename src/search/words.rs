@@ -10,11 +10,10 @@
 use unicode_normalization::char::decompose_compatible;
 use unicode_properties::{GeneralCategory as Category, UnicodeGeneralCategory};
 
-use crate::domain::ChatText;
-use crate::domain::content::quotation::is_bare_forward;
 use crate::domain::formatting::{Format, after_ansi};
 use crate::domain::letters::is_letter;
 use crate::domain::spelling::{fold, is_accent};
+use crate::protocol::Post;
 
 /// Only the beginning of a longer word counts, in bytes.
 const WORD_BYTES_MAX: usize = 100;
@@ -172,14 +171,13 @@ fn has_no_spaces(c: char) -> bool {
     )
 }
 
-/// The words of `content`, which may be that of a CHAT: its tags, its kind and the codes of its formatting are no words.
-pub(super) fn words(content: &str) -> Vec<Word> {
-    if is_bare_forward(content) {
+/// The words of `post`. Its tags, its kind and the codes of its formatting are no words.
+pub(super) fn words_of(post: &Post) -> Vec<Word> {
+    if post.is_bare_forward() {
         return Vec::new();
     }
-    let mut text = ChatText::parse(content).text;
-    let skipped = text.as_ptr().addr() - content.as_ptr().addr();
-    let mut at = content[..skipped].chars().count();
+    let mut text = post.text();
+    let mut at = post.prefix().chars().count();
     let (mut words, mut open, mut last) = (Vec::<Word>::new(), Class::Separator, ' ');
     let mut after_word = text;
     while let Some(c) = text.chars().next() {
@@ -274,6 +272,11 @@ fn percent_encoded(text: &str) -> Option<char> {
         }
     }
     None
+}
+
+/// The words of a text that is no message, such as a query.
+pub(super) fn words(text: &str) -> Vec<Word> {
+    words_of(&text.into())
 }
 
 #[cfg(test)]

@@ -14,12 +14,13 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::Instant;
 
-use crate::domain::content::settings::Report;
-use crate::domain::content::{ClientJoin, ClusterStatus, Hello, JoinRoom, Welcome};
-use crate::domain::{Address, ClusterId, Kind, NodeId, RequestError, Term};
+use crate::domain::{Address, ClusterId, NodeId, Term};
 use crate::network::ConnId;
+use crate::protocol::content::settings::Report;
+use crate::protocol::content::{ClientJoin, ClusterStatus, Hello, JoinRoom, Welcome};
+use crate::protocol::{Envelope, Message, PeerMessage, Refusal, Request};
 use crate::server::ServerState;
-use crate::server::core::{ChatRequest, Core, Handled, PeerMessage, Request};
+use crate::server::core::{ChatRequest, Core, FromPeer, Handled, Incoming};
 use crate::server::step::Step;
 use crate::storage::LogEvent;
 use crate::trace::view::DesignView;
@@ -106,8 +107,8 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
 
     /// Connects the session to this server, if its client may join. Returns true if it has logged in, and false
     /// if it is a guest.
-    fn admit(&mut self, core: &mut Core, request: Request, join: &ClientJoin) -> Handled<bool> {
-        let Request { msg, .. } = request;
+    fn admit(&mut self, core: &mut Core, request: Incoming, join: &ClientJoin) -> Handled<bool> {
+        let Incoming { msg, .. } = request;
         let has_password = core.check_shared_password(msg, join)?;
         core.admit_session(request, join).map(|()| has_password)
     }
@@ -116,7 +117,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
     fn welcome(&mut self, _: &Core, _session: &str, _: &ClientJoin, _: &mut Welcome) {}
 
     /// Handles JOIN_ROOM: the client becomes a member and is sent the history that it asked for, or the request waits.
-    fn join_room(&mut self, core: &mut Core, request: Request, join: &JoinRoom) -> Handled;
+    fn join_room(&mut self, core: &mut Core, request: Incoming, join: &JoinRoom) -> Handled;
 
     /// The number of rooms whose history `session` is still being sent. With `room_id`, counts only that room.
     fn count_replays(&self, session: &str, room_id: Option<&str>) -> usize;
@@ -127,19 +128,30 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
 
     /// Handles a client's question or command, or waits for the latest entries for its HEARTBEAT. Handles MEMBER or ACCOUNT of an
     /// operator, who has no session and may only list the members unless it is trusted.
-    fn request(&mut self, core: &mut Core, request: Request) -> Handled {
-        match request.msg.kind() {
-            Kind::Heartbeat => Ok(()),
-            Kind::Users => core.answer_users(request, |_| true, |_, _| {}),
-            _ => {
-                let error = core.unsupported(request.msg, request.msg.rules().feature);
-                Err(error.advising(&[Kind::NEEDS_RAFT]).into())
+    fn request(&mut self, core: &mut Core, request: Incoming) -> Handled {
+        match &request.msg.content {
+            Request::Heartbeat(_) => Ok(()),
+            Request::Users(asked) => {
+                core.answer_users(request, asked.clone(), |_| true, |_, _| {});
+                Ok(())
             }
+            _ => Err(self
+                .lack_for(core, request.msg.type_name())
+                .unwrap_or_else(|| request.out_of_place())),
         }
     }
 
+    /// The refusal of all requests of the type `type_name`, if this design lacks their feature.
+    fn lack_for(&self, core: &Core, type_name: &str) -> Option<Refusal> {
+        Request::feature_of(type_name)
+            .map(|feature| core.unsupported(feature).advising(&[Request::NEEDS_RAFT]))
+    }
+
+    /// Decodes a message of another server. The designs use some types for different contents.
+    fn decode(&self, envelope: &Envelope) -> Result<Message<PeerMessage>, Refusal>;
+
     /// Handles a message of another server. False if the core has to handle it too.
-    fn peer_message(&mut self, core: &mut Core, peer: PeerMessage) -> Result<bool, RequestError>;
+    fn peer_message(&mut self, core: &mut Core, peer: FromPeer) -> Result<bool, Refusal>;
 
     /// Handles an event of a connection, a session or another server.
     fn on_event(&mut self, core: &mut Core, event: CoreEvent, step: &Step);
@@ -167,7 +179,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
         true
     }
 
-    /// Whether `session` may use `room_id` without joining it: see [`visits`](crate::domain::content::Accepts::visits).
+    /// Whether `session` may use `room_id` without joining it: see [`visits`](crate::protocol::content::Accepts::visits).
     fn may_visit(&self, _core: &Core, _session: &str, _room_id: &str) -> bool {
         false
     }

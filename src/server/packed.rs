@@ -24,7 +24,8 @@ use std::sync::Arc;
 
 pub(super) use rows::{Row, Rows};
 
-use crate::domain::{Index, Message};
+use crate::domain::Index;
+use crate::protocol::Message;
 
 mod rows;
 

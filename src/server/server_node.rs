@@ -26,15 +26,16 @@ use std::net::SocketAddr;
 use std::ops::{Deref, DerefMut};
 use std::time::Instant;
 
-use crate::domain::content::{DiscoveryContent, Hello, JoinRoom};
-use crate::domain::request_checks::{check_name, parse};
-use crate::domain::sealed::{opened, sealed};
-use crate::domain::{Chat, Message, NodeId, ServerState, Term};
+use crate::domain::{NodeId, ServerState, Term};
 use crate::network::ConnId;
+use crate::protocol::checks::check_name;
+use crate::protocol::content::{DiscoveryContent, Hello, JoinRoom};
+use crate::protocol::sealed::{opened, sealed};
+use crate::protocol::{Envelope, Message};
 use crate::server::core::connections::Role;
 use crate::server::core::neighbours::{RingNeighbor, ServerInfo};
 use crate::server::core::replays::REPLAYS_MAX;
-use crate::server::core::{ChatRequest, Core, Handled, PeerMessage, Request};
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::engine::{CoreEvent, Engine};
 use crate::server::settings::NodeConfig;
 use crate::server::step::{Flow, Step};
@@ -107,7 +108,7 @@ impl ServerNode {
 
     /// Handles a message from `conn`, by the role of that connection. [`Flow::Wait`] changes nothing: the same message
     /// is handed in again later.
-    pub fn process_message(&mut self, conn: ConnId, msg: &Message, step: &Step) -> Flow {
+    pub fn process_message(&mut self, conn: ConnId, msg: &Envelope, step: &Step) -> Flow {
         if let Some(trace) = step.trace {
             trace.received(conn, msg);
         }
@@ -117,17 +118,9 @@ impl ServerNode {
         log_message(sender, msg.type_name(), &msg.room_id, &msg.message_id);
         let flow = match role {
             None => Flow::Close,
-            Some(Role::New) => self.process_request(conn, "", msg, step),
-            Some(Role::Peer(ref from)) => {
-                self.process_peer_message(conn, PeerMessage { from, msg, step })
-            }
-            Some(Role::Client(session)) => match Chat::of(msg) {
-                Some(chat) => {
-                    self.handle_chats(ChatRequest { conn, session: &session, chats: &[chat], step })
-                        .1
-                }
-                None => self.process_request(conn, &session, msg, step),
-            },
+            Some(Role::Peer(from)) => self.process_peer_message(conn, &from, msg, step),
+            Some(Role::New) => self.process_request(conn, None, msg, step),
+            Some(Role::Client(session)) => self.process_request(conn, Some(&session), msg, step),
         };
         if let Some(trace) = step.trace {
             trace.taken(conn, flow == Flow::Wait, &self.standing());
@@ -137,17 +130,17 @@ impl ServerNode {
 
     /// Handles JOIN_ROOM. Once the room has a host and its history is here, the client becomes a member, and receives
     /// the ACK and the history that it asked for.
-    pub(crate) fn handle_join_room(&mut self, request: Request) -> Handled {
-        let Request { session, msg, .. } = request;
-        let join: JoinRoom = parse(msg)?;
-        check_name(msg, "room name", &msg.room_id)?;
+    pub(crate) fn handle_join_room(&mut self, request: Incoming, join: &JoinRoom) -> Handled {
+        let Incoming { session, msg, .. } = request;
+
+        check_name("room name", &msg.room_id)?;
         let (exists, rooms) = (self.engine.has_room(&self.core, &msg.room_id), self.count_rooms());
-        self.core.may_enter(request, exists, rooms)?;
+        self.core.may_enter(session, &msg.room_id, exists, rooms)?;
         if self.engine.count_replays(session, None) >= REPLAYS_MAX {
             let reason = "the history of other rooms is still being sent";
-            return Err(self.core.must_read_first(session, &msg.message_id, reason));
+            return Err(self.core.must_read_first(session, reason));
         }
-        self.engine.join_room(&mut self.core, request, &join)
+        self.engine.join_room(&mut self.core, request, join)
     }
 
     /// Recomputes the neighbours after a server joined or left, and informs the engine.
@@ -197,20 +190,22 @@ impl Core {
     /// Broadcasts over UDP that this server exists, if it is time.
     pub(crate) fn broadcast_server_discovery(&mut self, step: &Step) {
         if self.begins_broadcast(step.now) {
-            step.cm.send_udp(&sealed(self.config.key.as_ref(), self.news_of_itself()), None);
+            step.cm.send_udp(&sealed(self.config.key.as_ref(), &self.news_of_itself()), None);
         }
     }
 
     /// Handles a datagram.
-    pub fn handle_udp_message(&mut self, msg: &Message, from: SocketAddr, step: &Step) {
-        match opened(self.config.key.as_ref(), msg) {
+    pub fn handle_udp_message(&mut self, datagram: &Envelope, from: SocketAddr, step: &Step) {
+        let opened = opened(self.config.key.as_ref(), datagram);
+        match opened.as_ref().map(|(msg, is_proven)| (msg, &msg.content, *is_proven)) {
+            // An announcement makes this server dial, so with a key it must be sealed.
             Some((_, content @ DiscoveryContent::Server { .. }, is_proven))
                 if is_proven || self.config.key.is_none() =>
             {
-                self.handle_server_discovery(&content, None, step);
+                self.handle_server_discovery(content, None, step);
             }
             Some((msg, DiscoveryContent::Client { cluster, padding }, _)) => {
-                self.handle_client_discovery(&cluster, padding.len(), &msg, from, step);
+                self.handle_client_discovery(cluster, padding.len(), msg, from, step);
             }
             _ => log::debug!("ignoring a datagram from {from} on the discovery port"),
         }
@@ -247,7 +242,7 @@ impl Core {
         &mut self,
         cluster: &str,
         bytes_max: usize,
-        msg: &Message,
+        msg: &Message<DiscoveryContent>,
         to: SocketAddr,
         step: &Step,
     ) {
@@ -259,7 +254,7 @@ impl Core {
     /// Answers a client over UDP with the servers that fit. The rooms follow over TCP.
     pub(crate) fn send_rooms_to_client(
         &self,
-        msg: &Message,
+        msg: &Message<DiscoveryContent>,
         bytes_max: usize,
         to: SocketAddr,
         step: &Step,
@@ -273,8 +268,8 @@ impl Core {
                 leader: None,
                 rooms: Vec::new(),
             };
-            let answer = self.discovery().with_id(&msg.message_id).with_content(&content);
-            let answer = sealed(self.config.key.as_ref(), answer);
+            let answer = Message::new(self.server_id.as_str(), content).with_id(&msg.message_id);
+            let answer = sealed(self.config.key.as_ref(), &answer);
             if answer.to_frame().len() <= bytes_max {
                 step.cm.send_udp(&answer, Some(to));
                 return;

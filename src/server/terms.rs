@@ -8,12 +8,12 @@
 //! always room for the next term, and all servers have the same limit. [`TERMS_FREE`] makes it practically independent
 //! of clocks. Even with a clock that shows 1970, a thousand elections a second would take 30 years to reach it.
 
-use serde::Deserialize;
-
-use crate::domain::content::MetadataVersion;
-use crate::domain::request_checks::parse;
-use crate::domain::{Kind, Message, Term};
-use crate::error::RequestError;
+use crate::domain::Term;
+use crate::protocol::content::raft::NewLeader;
+use crate::protocol::content::{
+    Coordinator, ElectionContent, ElectionOk, MetadataContent, MetadataVersion, Question,
+};
+use crate::protocol::{Message, PeerMessage, Refusal};
 
 /// Terms up to this number are always valid.
 const TERMS_FREE: u64 = 1 << 40;
@@ -24,47 +24,39 @@ pub(in crate::server) fn term_limit(wall_ms: u64) -> u64 {
 }
 
 /// Rejects a term, or another counter of elections or membership changes, that is too high at `wall_ms`.
-pub(in crate::server) fn check_term(
-    counter: u64,
-    msg: &Message,
-    wall_ms: u64,
-) -> Result<(), RequestError> {
+pub(in crate::server) fn check_term(counter: u64, wall_ms: u64) -> Result<(), Refusal> {
     let limit = term_limit(wall_ms);
     if counter <= limit {
         return Ok(());
     }
     let reason = format!("a term of {counter} is not possible yet, the limit is {limit}");
-    Err(RequestError::InvalidField { message_id: msg.message_id.clone(), reason })
-}
-
-/// The fields with terms in messages outside the replicated log. No type is recursive, because reader threads have a
-/// small stack.
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct Named {
-    counter: u64,
-    term: Option<Term>,
-    version: Option<MetadataVersion>,
-    metadata: Option<MetadataVersion>,
-}
-
-impl Named {
-    fn highest(&self) -> u64 {
-        let versions = [&self.version, &self.metadata].into_iter().flatten();
-        let terms = versions.clone().map(|version| &version.term).chain(&self.term);
-        let counters = versions.map(|version| version.counter);
-        counters.chain(terms.map(|term| term.counter)).fold(self.counter, u64::max)
-    }
+    Err(Refusal::invalid(reason))
 }
 
 /// Rejects `msg` of another server if it contains a term that is too high at `wall_ms`.
-pub(in crate::server) fn check_terms(msg: &Message, wall_ms: u64) -> Result<(), RequestError> {
-    use Kind::{Coordinator, Election, ElectionOk, Heartbeat, MetadataUpdate};
-    check_term(msg.term.as_ref().map_or(0, |term| term.counter), msg, wall_ms)?;
-    match msg.kind() {
-        Coordinator | Election | ElectionOk | Heartbeat | MetadataUpdate => {
-            check_term(parse::<Named>(msg)?.highest(), msg, wall_ms)
-        }
-        _ => Ok(()),
-    }
+pub(in crate::server) fn check_terms(
+    msg: &Message<PeerMessage>,
+    wall_ms: u64,
+) -> Result<(), Refusal> {
+    use PeerMessage as P;
+    let of_term = |term: Option<&Term>| term.map_or(0, |term| term.counter);
+    let of_version = |version: Option<&MetadataVersion>| {
+        version.map_or(0, |version| version.counter.max(version.term.counter))
+    };
+    let highest = match &msg.content {
+        P::Election(
+            ElectionContent::Probe { counter, .. } | ElectionContent::Reply { counter, .. },
+        )
+        | P::BullyQuestion(Question { counter, .. })
+        | P::ElectionOk(ElectionOk { counter, .. }) => *counter,
+        P::Election(ElectionContent::Announcement { term, .. })
+        | P::Coordinator(Coordinator { term, .. })
+        | P::NewLeader(NewLeader { term })
+        | P::MetadataUpdate(MetadataContent::Collect { term }) => term.counter,
+        P::MetadataUpdate(MetadataContent::Report { version, .. }) => of_version(version.as_ref()),
+        P::MetadataUpdate(MetadataContent::Update { version, .. }) => of_version(Some(version)),
+        P::Heartbeat(beat) => of_term(beat.term.as_ref()).max(of_version(beat.metadata.as_ref())),
+        _ => 0,
+    };
+    check_term(highest.max(of_term(msg.term.as_ref())), wall_ms)
 }

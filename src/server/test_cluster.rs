@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use crate::domain::content::{ClientJoin, ErrorContent, JoinRoom};
-use crate::domain::{Content, Incarnation, Kind, Message, NodeId, Secret};
+use crate::domain::{Incarnation, NodeId, Secret};
 use crate::network::ConnId;
 use crate::network::transport::{OWN_ADDR, Outbox, Sent};
+use crate::protocol::content::{ClientJoin, JoinRoom};
+use crate::protocol::{Envelope, Message};
 use crate::server::election::ElectionKind;
 use crate::server::replicated_log::login::password::HashMemory;
 use crate::server::settings::{
@@ -32,7 +33,7 @@ pub(super) use story::Event;
 /// One end of a connection: the server, and its id for the connection.
 pub(super) type End = (NodeId, ConnId);
 
-pub(super) type Forgery = Box<dyn FnMut(&mut Message)>;
+pub(super) type Forgery = Box<dyn FnMut(&mut Envelope)>;
 
 pub(super) struct TestNode {
     pub(super) node: ServerNode,
@@ -81,13 +82,13 @@ pub(super) struct TestCluster {
     pub(super) sent: u64,
     ends: BTreeMap<End, End>,
     /// Messages in transit and their receivers. `None`: the other side closed.
-    queue: VecDeque<(End, Option<Message>)>,
-    waiting: BTreeMap<End, VecDeque<Message>>,
+    queue: VecDeque<(End, Option<Envelope>)>,
+    waiting: BTreeMap<End, VecDeque<Envelope>>,
     /// Connections resumed since the last delivery. A request that has to wait in the same step is retried at once.
     resumed: BTreeSet<End>,
     /// How often servers woke a reader.
     pub(super) resumes: u64,
-    inboxes: BTreeMap<End, Vec<Message>>,
+    inboxes: BTreeMap<End, Vec<Envelope>>,
     closed: BTreeSet<End>,
     next_conn: u64,
     starts: u64,
@@ -296,7 +297,7 @@ impl TestCluster {
         }
     }
 
-    fn send(&mut self, from: End, msg: Message) {
+    fn send(&mut self, from: End, msg: Envelope) {
         if let Some(to) = self.ends.get(&from).cloned() {
             self.note(|| Event::Sent(from.0, to.0.clone(), msg.clone()));
             self.queue.push_back((to, Some(msg)));
@@ -381,7 +382,7 @@ impl TestCluster {
         );
     }
 
-    fn deliver(&mut self, end: &End, msg: Message) {
+    fn deliver(&mut self, end: &End, msg: Envelope) {
         if !self.nodes.contains_key(&end.0) {
             return;
         }
@@ -390,7 +391,7 @@ impl TestCluster {
             return;
         }
         // Messages are serialised, as on the wire.
-        let mut msg = Message::decode(&msg.to_frame()).expect("servers send what they can read");
+        let mut msg = Envelope::decode(&msg.to_frame()).expect("servers send what they can read");
         if let Some(forge) = &mut self.forged
             && self.ends.get(end).is_some_and(|(from, _)| from.as_str() == "n2")
         {

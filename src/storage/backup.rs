@@ -23,9 +23,10 @@ use super::recovery::{self, unusable};
 use super::seal::Seal;
 use super::snapshot::Snapshot;
 use super::{LogOptions, NamedBlocks, Stored, files, first_format, segment, snapshot};
-use crate::domain::content::{FileHash, MembersContent};
-use crate::domain::{ClusterId, ClusterName, Index, Key, Kind, Message, NodeId};
+use crate::domain::{ClusterId, ClusterName, Index, Key, NodeId};
 use crate::error::StartError;
+use crate::protocol::content::{FileHash, MembersContent};
+use crate::protocol::{Message, RecordType};
 
 pub(crate) mod plain;
 
@@ -302,14 +303,16 @@ impl Verified {
     fn count(&mut self, record: &Message) {
         self.records += 1;
         self.last_entry = record.seq.or(self.last_entry);
-        if record.kind() == Kind::Chat {
+        if record.is_chat() {
             self.last_ms = record.timestamp;
         }
         self.reach = self.reach.max(record.seq.unwrap_or(0));
-        if record.kind() == Kind::Members {
-            match record.content.parse() {
-                Ok(MembersContent::Valid { members }) => self.cluster_id = Some(members.cluster_id),
-                Ok(MembersContent::Disks { last, .. }) => self.reach = self.reach.max(last),
+        if record.record_type() == RecordType::Members {
+            match record.members_note() {
+                Some(MembersContent::Valid { members }) => {
+                    self.cluster_id = Some(members.cluster_id);
+                }
+                Some(MembersContent::Disks { last, .. }) => self.reach = self.reach.max(last),
                 _ => {}
             }
         }

@@ -28,8 +28,9 @@ use super::recovery::{exists, unusable};
 use super::seal::Seal;
 use super::{FileLog, LogOptions, OnDamage, Reader, files, first_format, segment, snapshot};
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::{ClusterName, Incarnation, Key, Message, NodeId};
+use crate::domain::{ClusterName, Incarnation, Key, NodeId};
 use crate::error::StartError;
+use crate::protocol::Message;
 
 /// An open data folder. It stays locked until this value is dropped.
 #[derive(Debug)]

@@ -38,8 +38,8 @@ use super::seal::Seal;
 use super::segment::{self, Disk, SystemDisk, Tail};
 use super::snapshot::{self, Contents, Saving};
 use super::{LogEvent, LogIndex, MakeSnapshot, Storage, record};
-use crate::domain::Message;
 use crate::error::StartError;
+use crate::protocol::Message;
 
 /// The most bytes that may wait for the disk before [`takes_more`](Storage::takes_more) is false. A slow disk writes
 /// this much in a second, and a server with 512 MB of memory has room for it.

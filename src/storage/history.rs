@@ -19,8 +19,6 @@
 use std::fmt::{self, Debug};
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
 use crate::domain::checked::MESSAGE_BYTES_LIMIT;
 use crate::error::StartError;
 
@@ -29,6 +27,7 @@ mod disk;
 mod memory;
 mod named;
 
+pub use crate::protocol::peer::contents::BlockId;
 pub use database::Database;
 pub(crate) use database::StoreError;
 pub(crate) use disk::DiskStore;
@@ -37,11 +36,6 @@ pub(super) use named::NamedBlocks;
 
 /// The longest block, compressed or not, in bytes: the longest message, and the rows before it.
 pub(crate) const BLOCK_BYTES_MAX: usize = 2 * MESSAGE_BYTES_LIMIT;
-
-/// The first half of the `BLAKE2b` hash of a block. It covers the uncompressed bytes, which do not depend on a compressor's version.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct BlockId(#[serde(with = "hex")] [u8; 16]);
 
 impl BlockId {
     fn of(bytes: &[u8]) -> Self {

@@ -24,7 +24,7 @@ use super::places::Place;
 use super::scan::LINE_BYTES_MAX;
 use super::seal::Seal;
 use super::{FileLog, LogEvent, LogIndex, MakeSnapshot, Storage, files, record, segment};
-use crate::domain::Message;
+use crate::protocol::Message;
 
 /// A request to the reader.
 pub(super) enum Request {

@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 
 use super::snapshot::Contents;
 use super::{LogEvent, LogIndex, Storage, record};
-use crate::domain::Message;
+use crate::protocol::Message;
 
 /// A [`Storage`] that keeps and counts records in memory. It does at once what [`FileLog`](super::FileLog) does in its
 /// threads. The events wait in [`take_events`](Self::take_events), in the order of the calls. The test decides when a

@@ -11,7 +11,7 @@
 use std::fmt::Debug;
 
 use self::snapshot::Contents;
-use crate::domain::Message;
+use crate::protocol::Message;
 
 pub mod record;
 
@@ -132,7 +132,7 @@ pub trait Storage: Debug {
     /// [`append`](Self::append) for a message that is serialised already, as `json`.
     fn append_json(&self, json: &[u8]) -> LogIndex {
         // Callers pass only valid messages.
-        self.append(&Message::decode(json).expect("a serialised message"))
+        self.append(&Message::read(json).expect("a serialised message"))
     }
 
     /// The index of the last appended record; 0 before the first.

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::domain::Index;
-use crate::domain::content::FileHash;
+use crate::protocol::content::FileHash;
 
 pub(crate) mod bucket;
 pub(crate) mod folder;

@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use super::files;
-use crate::domain::content::operation::Original;
+use crate::protocol::content::operation::Original;
 
 const FILE: &str = "original.json";
 const WITHDRAWALS: &str = "withdrawals.json";

@@ -16,7 +16,7 @@
 
 use super::first_format;
 use super::seal::{LinePlace, Seal};
-use crate::domain::Message;
+use crate::protocol::Message;
 
 /// The bytes before the checksum.
 const BEFORE_CRC: &[u8] = br#"{"crc":""#;
@@ -97,7 +97,7 @@ pub fn decode(line: &[u8]) -> Result<Message, String> {
 pub(super) fn message(line: &[u8]) -> Result<Message, String> {
     // A message ignores the unknown field `crc`.
     let of_first_format = || first_format::record(line.get(PREFIX_BYTES..)?);
-    Message::decode(line).or_else(|error| of_first_format().ok_or_else(|| error.to_string()))
+    Message::read(line).or_else(|error| of_first_format().ok_or_else(|| error.to_string()))
 }
 
 /// The version of this program that can read `line`, if the line names one.
@@ -144,11 +144,13 @@ fn hex(crc: u32) -> [u8; CRC_DIGITS] {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
+    use strum::IntoEnumIterator;
 
     use super::*;
     use crate::domain::checked::NUMBER_MAX;
-    use crate::domain::content::{ErrorContent, Position};
-    use crate::domain::{Content, MessageType, Term, VectorClock};
+    use crate::domain::{Term, VectorClock};
+    use crate::protocol::content::Position;
+    use crate::protocol::{Content, RecordType};
 
     fn line_of(message: &Message) -> Vec<u8> {
         let mut line = Vec::new();
@@ -157,14 +159,14 @@ mod tests {
     }
 
     fn any_content() -> impl Strategy<Value = Content> {
+        let types = proptest::sample::select(RecordType::iter().collect::<Vec<_>>());
+        let object = any::<(String, String, bool)>().prop_map(|(code, reason, retryable)| {
+            serde_json::json!({"code": code, "reason": reason, "retryable": retryable})
+        });
         prop_oneof![
-            Just(Content::Empty),
-            any::<String>().prop_map(Content::Text),
-            (any::<String>(), any::<String>(), any::<bool>()).prop_map(
-                |(code, reason, retryable)| {
-                    Content::object(&ErrorContent { code, reason, retryable, retry_after_s: None })
-                }
-            ),
+            types.clone().prop_map(Content::empty),
+            any::<String>().prop_map(Content::from),
+            (types, object).prop_map(|(record_type, object)| Content::with(record_type, &object)),
         ]
     }
 
@@ -182,7 +184,6 @@ mod tests {
 
     prop_compose! {
         fn any_message()(
-            message_type in proptest::sample::select(<MessageType as strum::VariantArray>::VARIANTS),
             message_id in "[!-~]{0,40}",
             names in any::<[String; 2]>(),
             content in any_content(),
@@ -192,8 +193,7 @@ mod tests {
         ) -> Message {
             let [sender_id, room_id] = names;
             let [seq, term, timestamp] = numbers;
-            let mut message = Message::new(message_type, sender_id).with_id(message_id).in_room(room_id);
-            message.content = content;
+            let mut message = Message::new(sender_id, content).with_id(message_id).in_room(room_id);
             message.origin = clock.is_some().then(|| "n1.1-00ff".into());
             message.position = clock.clone().map(Position::Clock);
             message.vector_clock = clock;
@@ -237,7 +237,7 @@ mod tests {
 
     #[test]
     fn a_person_can_read_a_line() {
-        let mut chat = Message::new(MessageType::Chat, "alice").with_id("a-1").in_room("lobby");
+        let mut chat = Message::of(RecordType::Chat, "alice").with_id("a-1").in_room("lobby");
         chat.content = "grüß\ngott".into();
         let value: serde_json::Value = serde_json::from_slice(&line_of(&chat)).unwrap();
         assert_eq!(value["type"], "CHAT");
@@ -249,8 +249,8 @@ mod tests {
 
     #[test]
     fn a_content_with_line_breaks_between_its_tokens_stays_on_one_line() {
-        let text = "{\"type\":\"SYNC\",\"content\":{\n  \"a\": \"b\\nc\"\n}}";
-        let message = Message::deserialize(text).unwrap();
+        let text = "{\"type\":\"NOOP\",\"content\":{\n  \"a\": \"b\\nc\"\n}}";
+        let message = Message::read(text.as_bytes()).unwrap();
         let line = line_of(&message);
         let read = decode(&line[..line.len() - 1]).unwrap();
         let content: serde_json::Value = read.content.parse().unwrap();
@@ -260,7 +260,8 @@ mod tests {
 
     #[test]
     fn the_reason_tells_kinds_of_damage_apart() {
-        let line = line_of(&Message::new(MessageType::Status, "n1"));
+        let mut line = Vec::new();
+        encode_json(br#"{"type":"STATUS","sender_id":"n1"}"#, &mut line);
         let line = &line[..line.len() - 1];
         assert_eq!(decode(b"").unwrap_err(), "it does not start with a checksum");
         let mut upper = line.to_ascii_uppercase();

@@ -35,9 +35,9 @@ use super::places::Places;
 use super::scan::{End, scan};
 use super::seal::Seal;
 use super::{LogOptions, files, segment};
-use crate::domain::Message;
 use crate::domain::checked::NUMBER_MAX;
 use crate::error::StartError;
+use crate::protocol::Message;
 
 /// The greatest number of a first segment. It leaves room for the numbers of all later ones.
 const FIRST_MAX: u64 = NUMBER_MAX / 2;

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use super::seal::{LinePlace, Seal};
 use super::{files, record};
-use crate::domain::Message;
 use crate::domain::checked::MESSAGE_BYTES_LIMIT;
+use crate::protocol::Message;
 
 /// The limit on the length of a line, in bytes. Longer data without a newline was not written by a server, and may fill the disk.
 pub(super) const LINE_BYTES_MAX: usize = 2 * MESSAGE_BYTES_LIMIT;

@@ -101,8 +101,8 @@ mod tests {
     use super::super::snapshot::{Contents, Saving, load};
     use super::super::{FileLog, LogOptions, OnDamage, record};
     use super::*;
-    use crate::domain::Message;
     use crate::error::StartError;
+    use crate::protocol::Message;
 
     fn key(byte: u8) -> Key {
         Key::new([byte; 32])
@@ -138,7 +138,7 @@ mod tests {
         let lines: Vec<&[u8]> = whole.split_inclusive(|byte| *byte == b'\n').collect();
         assert!(lines.len() > 2);
         let mut forged = Vec::new();
-        record::encode(&Message::of(crate::domain::Kind::Noop, "n2"), &mut forged);
+        record::encode(&Message::of(crate::protocol::RecordType::Noop, "n2"), &mut forged);
         let changes: [(Vec<&[u8]>, usize); 5] = [
             (vec![lines[0], &forged], 1),
             (vec![lines[0], lines[2], lines[1]], 1),

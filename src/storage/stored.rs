@@ -8,8 +8,9 @@ use super::{
     DataFolder, FileLog, LogEvent, LogOptions, NamedBlocks, OnDamage, Reader, Seal, Storage,
     Verified, files, verify,
 };
-use crate::domain::{ClusterName, Key, Message, NodeId};
+use crate::domain::{ClusterName, Key, NodeId};
 use crate::error::StartError;
+use crate::protocol::Message;
 
 /// The contents of a data folder, as [`verify`] reads them. The blocks of old messages stay in that folder, and are read from there.
 #[derive(Debug)]

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::file_log::tests::{chat, chats, contents, fill, names, reopen, small};
 use super::snapshot::{self, Contents, Snapshot};
 use super::{FileLog, LogEvent, LogIndex, LogOptions, OnDamage, Storage, segment};
-use crate::domain::Message;
+use crate::protocol::Message;
 
 mod disk;
 

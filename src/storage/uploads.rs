@@ -19,8 +19,8 @@ use super::files;
 use super::identity::FILES;
 use super::location::{self, Location};
 use crate::domain::Index;
-use crate::domain::content::FileHash;
 use crate::domain::hash::Hash;
+use crate::protocol::content::FileHash;
 
 mod copies;
 

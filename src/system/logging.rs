@@ -21,10 +21,10 @@ use env_logger::{Builder, Env, Target, WriteStyle};
 use log::LevelFilter;
 use parking_lot::Mutex;
 
-use crate::domain::content::Limit;
 use crate::domain::visible::visible;
 use crate::domain::{ServerState, Term};
 use crate::error::StartError;
+use crate::protocol::content::Limit;
 use crate::system::threads::Threads;
 use output::{Output, write_to_stderr};
 

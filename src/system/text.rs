@@ -1,8 +1,11 @@
-//! Text as editors and shells write it: UTF-8 or UTF-16, with or without a byte order mark (BOM), with any line ending.
+//! Text as editors and shells write it: UTF-8, or UTF-16 with a byte order mark (BOM), with any line ending.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::Path;
+
+use encoding_rs::{Encoding, UTF_8};
+use encoding_rs_io::DecodeReaderBytes;
 
 use crate::domain::input::BOM;
 
@@ -26,118 +29,51 @@ pub(crate) fn read_bytes(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
 ///
 /// Bytes that are no text give [`ErrorKind::InvalidData`]. The error never quotes them: they may be a secret.
 pub(crate) fn decode(bytes: &[u8]) -> io::Result<String> {
-    let mut utf8 = Vec::with_capacity(bytes.len());
-    Utf8::new(bytes).read_to_end(&mut utf8)?;
-    let refuse = |before: &[u8]| {
-        let line = before.split(|byte| *byte == b'\n').count();
-        let problem = format!("line {line} is not text in UTF-8 or UTF-16; save the file as UTF-8");
-        io::Error::new(ErrorKind::InvalidData, problem)
-    };
-    let text = str::from_utf8(&utf8).map_err(|error| refuse(&utf8[..error.valid_up_to()]))?;
-    if let Some(nul) = text.find('\0') {
-        return Err(refuse(&utf8[..nul]));
+    decode_as(UTF_8, bytes)
+}
+
+/// Like [`decode`], for `bytes` that are declared to have this `encoding`. A BOM overrules that.
+pub(crate) fn decode_as(encoding: &'static Encoding, bytes: &[u8]) -> io::Result<String> {
+    let (text, encoding, has_errors) = encoding.decode(bytes);
+    // UTF-16 without a BOM can be valid UTF-8, but has NULs.
+    if let Some(at) = text.find(|c| c == '\0' || has_errors && c == char::REPLACEMENT_CHARACTER) {
+        let (line, name) = (text[..at].split('\n').count(), encoding.name());
+        let problem = format!("line {line} is not text in {name}; save the file as UTF-8");
+        return Err(io::Error::new(ErrorKind::InvalidData, problem));
     }
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     Ok(text.split_inclusive('\n').map(|line| line.trim_start_matches(BOM)).collect())
 }
 
-/// Reads a stream as UTF-8: UTF-16 is converted, and everything else passes unchanged. A BOM stays, as U+FEFF.
-///
-/// It waits for no byte beyond the current character, so a line in a pipe arrives at once. A broken UTF-16 character becomes a byte that is
-/// invalid in UTF-8, which spoils only its own line.
-pub(crate) struct Utf8<R> {
-    input: BufReader<R>,
-    encoding: Option<Encoding>,
-    /// Bytes of the input that are not converted yet.
-    held: Vec<u8>,
-    /// Converted bytes that are not read yet.
-    ready: Vec<u8>,
-}
-
-#[derive(Clone, Copy)]
-enum Encoding {
-    Utf8,
-    /// With the function that reads a code unit in its byte order.
-    Utf16(fn([u8; 2]) -> u16),
-}
-
-/// A byte that UTF-8 never has.
-const INVALID: u8 = 0xff;
-
-impl Encoding {
-    /// The encoding of a text that begins with `start`. Without a BOM, UTF-16 shows by the zero bytes of two ASCII characters.
-    fn of(start: &[u8]) -> Self {
-        match start {
-            [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => Self::Utf16(u16::from_le_bytes),
-            [0xfe, 0xff, ..] | [0, 1..=127, 0, 1..=127, ..] => Self::Utf16(u16::from_be_bytes),
-            _ => Self::Utf8,
-        }
-    }
-}
-
-impl<R: Read> Utf8<R> {
-    pub(crate) fn new(input: R) -> Self {
-        Self { input: BufReader::new(input), encoding: None, held: Vec::new(), ready: Vec::new() }
-    }
-
-    /// Reads once from the input, and converts all whole characters. Returns whether the input has ended.
-    fn refill(&mut self) -> io::Result<bool> {
-        let read = self.input.fill_buf()?;
-        self.held.extend_from_slice(read);
-        let count = read.len();
-        self.input.consume(count);
-        let has_ended = count == 0;
-        let may_be_bom = self.encoding.is_none() && matches!(self.held[..], [0xfe | 0xff]);
-        if may_be_bom && !has_ended {
-            return Ok(false);
-        }
-        match *self.encoding.get_or_insert_with(|| Encoding::of(&self.held)) {
-            Encoding::Utf8 => self.ready.append(&mut self.held),
-            Encoding::Utf16(unit) => self.convert(unit, has_ended),
-        }
-        Ok(has_ended)
-    }
-
-    fn convert(&mut self, unit: fn([u8; 2]) -> u16, has_ended: bool) {
-        let mut units: Vec<u16> = self.held.as_chunks().0.iter().copied().map(unit).collect();
-        // The first half of a surrogate pair waits for the second.
-        units.pop_if(|last| (0xd800..0xdc00).contains(last));
-        self.held.drain(..2 * units.len());
-        for character in char::decode_utf16(units) {
-            match character {
-                Ok(character) => self.ready.extend(character.encode_utf8(&mut [0; 4]).bytes()),
-                Err(_) => self.ready.push(INVALID),
-            }
-        }
-        if has_ended && !self.held.is_empty() {
-            self.held.clear();
-            self.ready.push(INVALID);
-        }
-    }
-}
-
-impl<R: Read> Read for Utf8<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.ready.is_empty() && !self.refill()? {}
-        let count = self.ready.as_slice().read(buffer)?;
-        self.ready.drain(..count);
-        Ok(count)
-    }
+/// `input` as UTF-8: UTF-16 with a BOM is converted, and everything else passes unchanged. Waits for the first byte.
+pub(crate) fn as_utf8<'a>(input: impl Read + 'a) -> io::Result<Box<dyn BufRead + 'a>> {
+    let mut input = BufReader::new(input);
+    // The decoder waits for three bytes, which would hold back a short line in a pipe.
+    Ok(match input.fill_buf()? {
+        [] => Box::new(io::empty()),
+        [0xfe | 0xff, ..] => Box::new(BufReader::new(DecodeReaderBytes::new(input))),
+        _ => Box::new(input),
+    })
 }
 
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
 
-    /// `text` as editors save it: in each encoding, with and without a BOM, with LF and CRLF.
+    /// `text` in UTF-16, in both byte orders.
+    pub(crate) fn as_utf16(text: &str) -> [Vec<u8>; 2] {
+        [u16::to_le_bytes, u16::to_be_bytes]
+            .map(|bytes| text.encode_utf16().flat_map(bytes).collect())
+    }
+
+    /// `text` as editors save it: in UTF-8, with a BOM in each encoding, with LF and CRLF.
     pub(crate) fn as_saved(text: &str) -> Vec<Vec<u8>> {
-        let crlf = text.replace('\n', "\r\n");
-        let texts = [text.to_string(), format!("{BOM}{text}"), format!("{BOM}{crlf}"), crlf];
         let encodings = |text: String| {
-            let utf16 = |bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
-            [utf16(u16::to_le_bytes), utf16(u16::to_be_bytes), text.clone().into_bytes()]
+            let marked = format!("{BOM}{text}");
+            let [little, big] = as_utf16(&marked);
+            [little, big, marked.into(), text.into()]
         };
-        texts.into_iter().flat_map(encodings).collect()
+        [text.into(), text.replace('\n', "\r\n")].into_iter().flat_map(encodings).collect()
     }
 
     const TEXT: &str = "one\n\ncrème 李明 🙂\n";
@@ -153,11 +89,24 @@ pub(crate) mod tests {
 
     #[test]
     fn a_stream_may_be_cut_anywhere() {
-        let text = format!("{BOM}{TEXT}");
-        let bytes: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        for cut in 0..bytes.len() {
-            let stream = Utf8::new(bytes[..cut].chain(&bytes[cut..]));
-            assert_eq!(io::read_to_string(stream).unwrap(), text, "{cut}");
+        for bytes in as_utf16(&format!("{BOM}{TEXT}")) {
+            for cut in 0..bytes.len() {
+                let stream = as_utf8(bytes[..cut].chain(&bytes[cut..])).unwrap();
+                assert_eq!(io::read_to_string(stream).unwrap(), TEXT, "{cut}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_short_line_arrives_at_once() {
+        for text in ["\n", "a\n"] {
+            for bytes in as_saved(text) {
+                // A folder cannot be read, so asking for a further byte is an error.
+                let mut stream = as_utf8(bytes.chain(File::open("/").unwrap())).unwrap();
+                let mut line = String::new();
+                stream.read_line(&mut line).unwrap();
+                assert_eq!(line.replace([BOM, '\r'], ""), text, "{bytes:?}");
+            }
         }
     }
 
@@ -168,7 +117,11 @@ pub(crate) mod tests {
         let cut_short = b"\xff\xfea\0\n\0b";
         for bytes in [&latin1[..], lone_surrogate, cut_short, b"a\nb\0"] {
             let refusal = decode(bytes).unwrap_err().to_string();
-            assert!(refusal.starts_with("line 2 is not text in UTF-8 or UTF-16"), "{refusal}");
+            assert!(refusal.starts_with("line 2 is not text in UTF-"), "{refusal}");
+        }
+        for unmarked in as_utf16("one") {
+            let refusal = decode(&unmarked).unwrap_err().to_string();
+            assert_eq!(refusal, "line 1 is not text in UTF-8; save the file as UTF-8");
         }
     }
 

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, bounded, select};
 use parking_lot::Mutex;
 
-use crate::domain::content::Limit;
+use crate::protocol::content::Limit;
 use crate::system::limits;
 
 /// The stack size of a connection's reader or writer, in bytes: there may be ten thousand of them.

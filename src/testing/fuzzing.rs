@@ -6,14 +6,11 @@
 use std::path::Path;
 
 use crate::cli::args::{Command, definition};
-use crate::domain::content::{
-    ClientJoin, ClusterStatus, Coordinator, DiscoveryContent, ElectionContent, Heartbeat, Hello,
-    HistoryPage, JoinAck, JoinRoom, MemberContent, MembersContent, MetadataContent, SyncContent,
-};
 use crate::domain::input::{self, address::TypedAddress};
-use crate::domain::{Chat, Key, Message, NodeId, raft_content};
+use crate::domain::{Key, NodeId};
 use crate::network::Batch;
 use crate::network::framing::Decoder;
+use crate::protocol::{Chat, Envelope, Event, Message, PeerMessage, Post};
 use crate::server::settings::{Retain, RoomAge};
 pub use crate::server::test_cluster::fuzzing::{cluster, folder, history};
 
@@ -65,29 +62,23 @@ pub fn web(data: &[u8]) {
     assert_eq!(decode(data.len().max(1)), decode(1 + data.len() / 3));
 }
 
-/// Checks that a message is unchanged after encoding and decoding, and parses its content as each possible type.
-fn read_message(msg: &Message) {
+/// Checks that a message is unchanged after encoding and decoding, and decodes its content as each kind of receiver does.
+fn read_message(msg: &Envelope) {
+    use crate::protocol::content::{ClusterStatus, DiscoveryContent, HistoryPage, MemberContent};
+    use crate::protocol::{Change, Request};
     let frame = msg.to_frame();
-    assert_eq!(Message::decode(&frame).as_ref(), Ok(msg));
+    assert_eq!(Envelope::decode(&frame).as_ref(), Ok(msg));
     if let Some(chat) = Chat::decode(&frame) {
-        assert_eq!(*msg, chat.to_message());
+        assert_eq!(*msg, chat.to_message().to_envelope());
     }
     let content = &msg.content;
     crate::server::replicated_log::settings::Rules::play(content.text());
-    let _ = (
-        content.parse::<ClientJoin>(),
-        content.parse::<JoinRoom>(),
-        content.parse::<crate::domain::content::mail::MailRequest>(),
-        content.parse::<ClusterStatus>(),
-    );
-    let _ = (content.parse::<DiscoveryContent>(), content.parse::<HistoryPage>());
-    let _ = (content.parse::<MemberContent>(), content.parse::<MembersContent>());
-    let _ = (content.parse::<MetadataContent>(), content.parse::<SyncContent>());
-    let _ = (content.parse::<Hello>(), content.parse::<Heartbeat>());
-    let _ = (content.parse::<JoinAck>(), content.parse::<Coordinator>());
-    let _ = (content.parse::<ElectionContent>(), content.parse::<raft_content::RequestVote>());
-    let _ = content.parse::<raft_content::AppendEntries>();
-    let _ = content.parse::<raft_content::InstallSnapshot>();
+    let _ = (Request::decode(msg, false), Request::decode(msg, true));
+    let _ = (PeerMessage::of_ring(msg), PeerMessage::of_log(msg));
+    let _ = (Event::decode(msg.clone(), None), Message::read(&frame).map(|msg| Change::of(&msg)));
+    // An answer is decoded only with its request.
+    let _ = (content.parse::<ClusterStatus>(), content.parse::<HistoryPage>());
+    let _ = (content.parse::<DiscoveryContent>(), content.parse::<MemberContent>());
 }
 
 /// Lets an IRC client send `data`. The client gets whole lines, of at most 512 bytes besides their tags.
@@ -128,11 +119,11 @@ pub fn values(data: &[u8]) {
     if let Ok(name) = crate::cli::certificates::domain(&text) {
         assert_eq!(crate::cli::certificates::domain(&name), Ok(name));
     }
-    if let Some(Ok(panel)) = crate::domain::content::controls::Panel::sent_in(&text) {
-        let again = crate::domain::content::controls::with_panel(&text, Some(&panel));
-        assert!(crate::domain::ChatText::parse(&again).panel().is_some());
+    let post = Post::from(&*text);
+    if let Some(Ok(panel)) = post.panel() {
+        assert!(post.clone().with_panel(Some(panel)).panel().is_some());
     }
-    if let Ok(reference) = text.parse::<crate::domain::content::quotation::Reference>() {
+    if let Ok(reference) = text.parse::<crate::protocol::content::quotation::Reference>() {
         assert_eq!(reference.to_string().parse(), Ok(reference));
     }
     let _ = crate::domain::message_link::links_in(&text).fold(0, |end, link| {
@@ -176,8 +167,8 @@ pub fn values(data: &[u8]) {
     if let Ok(keys) = input::secret_file::StoreKeys::parse(&text) {
         assert!(keys.to_lines().lines().count() <= 3);
     }
-    if let Ok(email) = crate::domain::content::mail::Email::parse(&text) {
-        assert_eq!(crate::domain::content::mail::Email::parse(email.as_str()), Ok(email));
+    if let Ok(email) = crate::domain::email::Email::parse(&text) {
+        assert_eq!(crate::domain::email::Email::parse(email.as_str()), Ok(email));
     }
     let _ = crate::cli::interactive::marks::quiet_time(&text, &crate::cli::render::local(0));
     let _ = (input::duration(&text), text.parse::<RoomAge>(), input::name::server::<NodeId>(&text));
@@ -192,7 +183,7 @@ pub fn query(data: &[u8]) {
 pub fn sites(data: &[u8]) {
     use crate::server::chat_state::ReplicatedStorage;
     let mut state = ReplicatedStorage::new();
-    for (seq, entry) in (1..).zip(data.split(|it| *it == b'\n').flat_map(Message::decode)) {
+    for (seq, entry) in (1..).zip(data.split(|it| *it == b'\n').flat_map(Message::read)) {
         state.apply_entry(&Message { seq: Some(seq), ..entry }.into());
     }
     assert!(state.rooms().all(|room_id| state.stamps().rows_after(room_id, 0, 0).is_ok()));
@@ -240,7 +231,7 @@ pub fn sharing(data: &[u8]) {
 /// Reads what the site of a link answers: a page, whose first line is also its `Content-Type`, and a picture. Then reads it as a CHAT with a card.
 #[cfg(feature = "previews")]
 pub fn previews(data: &[u8]) {
-    use crate::domain::content::link_preview::{LinkPreview, with_preview};
+    use crate::protocol::content::link_preview::LinkPreview;
     use crate::server::workers::previews::{codings, html, visit};
 
     let text = String::from_utf8_lossy(data);
@@ -256,11 +247,13 @@ pub fn previews(data: &[u8]) {
     let preview =
         LinkPreview { url: "https://a.example/".into(), title, description, picture: None };
     if !preview.title.is_empty() {
-        assert_eq!(LinkPreview::sent_in(&with_preview("see", Some(&preview))), Some(Ok(preview)));
+        let post = Post::from("see").with_link_preview(Some(&preview));
+        assert_eq!(post.link_preview(), Some(Ok(&preview)));
     }
-    if let Some(Ok(sent)) = LinkPreview::sent_in(&text) {
+    let post = Post::from(&*text);
+    if let Some(Ok(sent)) = post.link_preview() {
         let _ = sent.is_linked_in(&text);
-        assert_eq!(LinkPreview::sent_in(&with_preview(&text, None)), None);
+        assert_eq!(post.with_link_preview(None).link_preview(), None);
     }
 }
 

@@ -1,6 +1,8 @@
 //! Helpers for unit tests, and the entry points of the fuzzer.
 
 pub mod fuzzing;
+#[cfg(test)]
+pub(crate) mod message_types;
 
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};

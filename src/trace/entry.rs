@@ -9,8 +9,9 @@ use super::event::{Kind, Run, TraceEvent};
 use super::live::for_strangers;
 use super::tracer::Standing;
 use super::words::words;
+use crate::domain::NodeId;
 use crate::domain::ids::partners;
-use crate::domain::{self, Frame, Message, NodeId};
+use crate::protocol::{Body, Envelope, Frame};
 use crate::storage::LogIndex;
 
 /// The party at the other end of a connection, as far as the trace knows.
@@ -57,7 +58,7 @@ pub enum What {
         /// The sender.
         from: Who,
         /// The message. Its trace field is the name that the sender gave it.
-        msg: Box<Message>,
+        msg: Box<Envelope>,
     },
     /// Its status changed. The text describes the change.
     Stands(Standing, String),
@@ -106,7 +107,7 @@ impl Entry {
             What::Received { msg, .. } => {
                 let clocks = msg.vector_clock.iter().map(|clock| clock.timestamps.len());
                 // An entry of a clock takes about a hundred bytes.
-                msg.content.text_or_json().len()
+                msg.content.bytes()
                     + msg.sender_id.len()
                     + msg.room_id.len()
                     + 100 * clocks.sum::<usize>()
@@ -161,11 +162,11 @@ fn sent(mut event: TraceEvent, to: &[Who], name: Option<String>, frame: &Frame) 
     }
     event.frame = name;
     // Servers send only valid messages.
-    let Ok(msg) = Message::decode(frame) else { return event };
+    let Ok(msg) = Envelope::decode(frame) else { return event };
     if !event.clients.is_empty() {
-        event.kind = match msg.kind() {
-            domain::Kind::Chat => Kind::Deliver,
-            domain::Kind::Ack => Kind::Ack,
+        event.kind = match msg.type_name() {
+            "CHAT" => Kind::Deliver,
+            "ACK" => Kind::Ack,
             _ => Kind::Send,
         };
     }
@@ -174,7 +175,7 @@ fn sent(mut event: TraceEvent, to: &[Who], name: Option<String>, frame: &Frame) 
     describe(event, &msg, user.as_deref())
 }
 
-fn received(mut event: TraceEvent, from: Who, msg: &Message) -> TraceEvent {
+fn received(mut event: TraceEvent, from: Who, msg: &Envelope) -> TraceEvent {
     meet(&mut event, &from);
     let mut user = None;
     match from {
@@ -196,7 +197,7 @@ fn meet(event: &mut TraceEvent, who: &Who) {
     }
 }
 
-fn describe(mut event: TraceEvent, msg: &Message, user: Option<&str>) -> TraceEvent {
+fn describe(mut event: TraceEvent, msg: &Envelope, user: Option<&str>) -> TraceEvent {
     event.message_type = Some(msg.type_name().into());
     if partners(&msg.room_id).is_some() {
         // Not even an operator learns who talks with whom.
@@ -252,8 +253,8 @@ mod tests {
 
     #[test]
     fn a_trace_does_not_tell_who_talks_privately_with_whom() {
-        let mut msg = Message::of(domain::Kind::Chat, "alice").with_id("1").in_room("alice+bob");
-        msg.content = "psst".into();
+        let msg =
+            Envelope::typed("CHAT", "alice").with_id("1").in_room("alice+bob").with_content("psst");
         let (client, frame) = (Who::Client("alice".into(), "s1".into()), msg.to_frame());
         let happened = [
             What::Received { from: client.clone(), msg: msg.into() },

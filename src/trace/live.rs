@@ -28,7 +28,7 @@ use super::event::{Kind, Run, TraceEvent};
 use super::queue::{QueueEnd, QueueSink, queue};
 use super::tracer::{Sink, Standing, Tracer};
 use super::view::{VIEW_EVERY, View};
-use crate::domain::{self, NodeId};
+use crate::domain::NodeId;
 use crate::network::ConnId;
 
 /// How many pages can watch a server at the same time.
@@ -43,14 +43,8 @@ const BYTES_MAX: usize = 2 * 1024 * 1024;
 const FILE: u64 = 0;
 
 /// Messages between servers whose description contains only numbers and servers.
-const ABOUT_SERVERS: [domain::Kind; 6] = [
-    domain::Kind::Election,
-    domain::Kind::ElectionOk,
-    domain::Kind::Coordinator,
-    domain::Kind::RequestVote,
-    domain::Kind::AppendEntries,
-    domain::Kind::TimeoutNow,
-];
+const ABOUT_SERVERS: [&str; 6] =
+    ["ELECTION", "ELECTION_OK", "COORDINATOR", "REQUEST_VOTE", "APPEND_ENTRIES", "TIMEOUT_NOW"];
 
 /// The destinations of a server's events: its trace file, and the pages that watch it.
 #[derive(Clone, Debug, Default)]
@@ -223,10 +217,8 @@ impl Drop for Watch {
 /// The code lists the fields that remain, so that a new field cannot leak.
 pub(crate) fn for_strangers(event: TraceEvent) -> TraceEvent {
     let has_clients = !event.clients.is_empty() || !event.session.is_empty();
-    let is_about_servers = event
-        .message_type
-        .as_ref()
-        .is_none_or(|name| ABOUT_SERVERS.iter().any(|message_type| message_type.as_str() == name));
+    let is_about_servers =
+        event.message_type.as_ref().is_none_or(|name| ABOUT_SERVERS.contains(&&**name));
     let is_told =
         is_about_servers && !has_clients && !matches!(event.kind, Kind::Deliver | Kind::Ack);
     TraceEvent {

@@ -17,7 +17,7 @@
 //! clocks are computed afterwards from these pairs. They are not sent, for two reasons: a name is smaller than a clock of sixteen
 //! entries, and a lost event (on a full disk) only leaves a pair incomplete, while a sent clock would count an event that no
 //! trace contains. So for each process the trace's clock counts the logged events without a gap. Servers that do not trace ignore
-//! the field. It is never written to a log or forwarded ([`Message::trace`](crate::domain::Message::trace)).
+//! the field. It is never written to a log or forwarded ([`Message::trace`](crate::protocol::Message::trace)).
 //!
 //! # Live
 //!

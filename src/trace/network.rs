@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use super::entry::Who;
 use super::tracer::Tracer;
-use crate::domain::content::Limit;
-use crate::domain::{Frame, Message, NodeId};
+use crate::domain::NodeId;
 use crate::network::{ConnId, Frames, Network, Transport};
+use crate::protocol::content::Limit;
+use crate::protocol::{Envelope, Event, Frame, Message, PeerMessage};
 
 /// Wraps another [`Network`]. Frames for servers get a name; frames for clients are unchanged.
 #[derive(Clone, Copy)]
@@ -17,7 +18,7 @@ pub struct Traced<'a> {
 }
 
 impl Transport for Traced<'_> {
-    fn send_to_node(&self, node_id: &NodeId, msg: &Message) {
+    fn send_to_node(&self, node_id: &NodeId, msg: &Message<PeerMessage>) {
         self.send_frame_to_node(node_id, &msg.to_frame());
     }
 
@@ -30,7 +31,7 @@ impl Transport for Traced<'_> {
         self.cm.send_to_conn(conn, &frame);
     }
 
-    fn broadcast_to_all(&self, msg: &Message) {
+    fn broadcast_to_all(&self, msg: &Message<PeerMessage>) {
         let links = self.tracer.links();
         if links.is_empty() {
             return self.cm.broadcast_to_all(msg);
@@ -54,6 +55,18 @@ impl Network for Traced<'_> {
             }
             other => self.cm.send_to_conn(conn, &self.tracer.named(vec![other], frame)),
         }
+    }
+
+    fn send_event(&self, conn: ConnId, event: Message<Event>) -> usize {
+        match self.tracer.who(conn) {
+            client @ Who::Client(..) if self.tracer.shows_texts() => {
+                self.tracer.shown(client, &event.to_frame());
+            }
+            Who::Client(..) => {}
+            // Only a server would read the name of the frame.
+            other => _ = self.tracer.named(vec![other], &event.to_frame()),
+        }
+        self.cm.send_event(conn, event)
     }
 
     fn send_to_conns(&self, conns: &[ConnId], frames: Frames) {
@@ -153,7 +166,7 @@ impl Network for Traced<'_> {
         self.cm.dial(address);
     }
 
-    fn send_udp(&self, msg: &Message, to: Option<SocketAddr>) {
+    fn send_udp(&self, msg: &Envelope, to: Option<SocketAddr>) {
         self.cm.send_udp(msg, to);
     }
 }

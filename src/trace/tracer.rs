@@ -17,8 +17,9 @@ use parking_lot::Mutex;
 use super::entry::{Entry, What, Who};
 use super::event::Run;
 use super::network::Traced;
-use crate::domain::{self, Chat, Frame, Incarnation, Message, NodeId, ServerState, Term};
+use crate::domain::{Incarnation, NodeId, ServerState, Term};
 use crate::network::{ConnId, Network};
+use crate::protocol::{Chat, Envelope, Frame};
 use crate::storage::LogIndex;
 
 /// Longer frame names are ignored: no server creates them.
@@ -183,7 +184,7 @@ impl Tracer {
     }
 
     /// Records that `msg` arrived on `conn`.
-    pub fn received(&self, conn: ConnId, msg: &Message) {
+    pub fn received(&self, conn: ConnId, msg: &Envelope) {
         let mut state = self.state.lock();
         if state.waiting.contains(&conn) {
             return;
@@ -199,8 +200,11 @@ impl Tracer {
 
     /// Like [`received`](Self::received), for a client's CHAT. Strangers see only that something was said.
     pub(crate) fn received_chat(&self, conn: ConnId, chat: &Chat) {
-        let blank = || Message::of(domain::Kind::Chat, "");
-        self.received(conn, &if self.shows_texts() { chat.to_message() } else { blank() });
+        let blank = || Envelope::typed("CHAT", "");
+        self.received(
+            conn,
+            &if self.shows_texts() { chat.to_message().to_envelope() } else { blank() },
+        );
     }
 
     /// Records that `chats` were handled together with the last one from `conn`. They stand before the effects of all.
@@ -208,7 +212,7 @@ impl Tracer {
         let shown = if self.shows_texts() { chats } else { &[] };
         let mut state = self.state.lock();
         for chat in shown {
-            let msg = Box::new(chat.to_message());
+            let msg = Box::new(chat.to_message().to_envelope());
             let from = state.sender(conn, &msg);
             let (at, entry) = (state.cause, state.entry(&self.node, What::Received { from, msg }));
             state.entries.insert(at, entry);
@@ -330,13 +334,13 @@ impl Tracer {
 
 impl State {
     /// The sender of `msg`: the party of the connection or, if it is not identified yet, the sender that the message names.
-    fn sender(&mut self, conn: ConnId, msg: &Message) -> Who {
+    fn sender(&mut self, conn: ConnId, msg: &Envelope) -> Who {
         let known = self.who.entry(conn).or_default();
-        match msg.kind() {
-            domain::Kind::Hello if *known == Who::Unknown => {
+        match msg.type_name() {
+            "HELLO" if *known == Who::Unknown => {
                 *known = msg.sender_id.parse().map_or(Who::Unknown, Who::Server);
             }
-            domain::Kind::ClientJoin if *known == Who::Unknown => {
+            "CLIENT_JOIN" if *known == Who::Unknown => {
                 *known = Who::Client(msg.sender_id.as_str().into(), "".into());
             }
             _ => {}

@@ -6,7 +6,7 @@
 use serde_json::{Map, Value};
 
 use crate::domain::ids::partners;
-use crate::domain::{Content, Kind, Message};
+use crate::protocol::Envelope;
 
 /// The most characters of a text that are kept.
 const TEXT_CHARS_MAX: usize = 120;
@@ -29,27 +29,28 @@ pub struct Words {
 }
 
 /// Describes `msg`. `user` is the client that sent or receives it, if there is one.
-pub fn words(msg: &Message, user: Option<&str>) -> Words {
+pub fn words(msg: &Envelope, user: Option<&str>) -> Words {
     let mut words = Words::default();
-    match (&msg.content, msg.kind()) {
+    match (msg.content.object(), msg.type_name()) {
         // A faulty client may send its password as a text.
-        (Content::Text(_), Kind::ClientJoin)
-        | (_, Kind::Login | Kind::Mail)
-        | (Content::Empty, _) => {}
-        (Content::Text(text), _) => words.say = format!("“{}”", shortened(text)),
-        (Content::Object(raw), Kind::Error) => words.say = refusal(raw.get()),
-        (Content::Object(raw), _) if raw.get().len() <= CONTENT_BYTES_MAX => {
-            if let Ok(Value::Object(content)) = serde_json::from_str(raw.get()) {
+        (None, "CLIENT_JOIN") | (_, "LOGIN" | "MAIL") => {}
+        (None, _) if msg.content.is_text() => {
+            words.say = format!("“{}”", shortened(msg.content.text()));
+        }
+        (None, _) => {}
+        (Some(json), "ERROR") => words.say = refusal(json),
+        (Some(json), _) if json.len() <= CONTENT_BYTES_MAX => {
+            if let Ok(Value::Object(content)) = serde_json::from_str(json) {
                 let mut said = Vec::new();
                 tell(&content, &mut said, &mut words.about);
                 words.say = said.join(", ");
             }
         }
-        (Content::Object(raw), _) => words.say = format!("{} bytes", raw.get().len()),
+        (Some(json), _) => words.say = format!("{} bytes", json.len()),
     }
-    let author = match msg.kind() {
-        Kind::Chat if !msg.sender_id.is_empty() => Some(msg.sender_id.as_str()),
-        Kind::Chat | Kind::Delete | Kind::Ack | Kind::Error => user,
+    let author = match msg.type_name() {
+        "CHAT" if !msg.sender_id.is_empty() => Some(msg.sender_id.as_str()),
+        "CHAT" | "DELETE" | "ACK" | "ERROR" => user,
         _ => None,
     };
     if let Some(author) = author.filter(|_| !msg.message_id.is_empty()) {
@@ -117,7 +118,7 @@ fn tell_rooms(rooms: &Map<String, Value>, said: &mut Vec<String>, about: &mut Ve
 fn chat_key(message: &Value) -> Option<String> {
     let word = |key: &str| message[key].as_str().filter(|word| !word.is_empty());
     let is_private = word("room_id").is_some_and(|room_id| partners(room_id).is_some());
-    let is_chat = word("type") == Some(Kind::Chat.as_str()) && !is_private;
+    let is_chat = word("type") == Some("CHAT") && !is_private;
     is_chat.then(|| Some(format!("{}/{}", word("sender_id")?, word("message_id")?))).flatten()
 }
 
@@ -145,10 +146,10 @@ pub fn shortened(text: &str) -> String {
 mod tests {
     use super::*;
     use crate::domain::Secret;
-    use crate::domain::content::ClientJoin;
+    use crate::protocol::content::ClientJoin;
 
-    fn message(json: &str) -> Message {
-        Message::deserialize(json).unwrap()
+    fn message(json: &str) -> Envelope {
+        Envelope::deserialize(json).unwrap()
     }
 
     #[test]
@@ -202,15 +203,14 @@ mod tests {
             password: Some("open sesame".into()),
             ..ClientJoin::default()
         };
-        let msg = Message::of(Kind::ClientJoin, "alice").with_content(&join);
+        let msg = Envelope::typed("CLIENT_JOIN", "alice").with_content(&join);
         let said = format!("{:?}", words(&msg, Some("alice")));
         assert!(!said.contains("sesame") && !said.contains("c2c2"), "{said}");
     }
 
     #[test]
     fn a_long_text_is_cut() {
-        let mut chat = Message::of(Kind::Chat, "alice");
-        chat.content = "ü".repeat(500).as_str().into();
+        let chat = Envelope::typed("CHAT", "alice").with_content(&"ü".repeat(500));
         assert_eq!(words(&chat, None).say.chars().count(), TEXT_CHARS_MAX + 3);
     }
 }

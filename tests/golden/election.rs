@@ -6,9 +6,10 @@ use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
 use goldenscript::{Command, Context, Runner};
-use roundtable::domain::content::{ElectionContent, Side};
-use roundtable::domain::{Incarnation, Message, NodeId};
+use roundtable::domain::{Incarnation, NodeId};
 use roundtable::network::transport::Outbox;
+use roundtable::protocol::content::{ElectionContent, Side};
+use roundtable::protocol::{Envelope, Message, PeerMessage};
 use roundtable::server::ServerState;
 use roundtable::server::election::bully::{BullyMessage, Stage};
 use roundtable::server::election::{BullyElection, Election, ElectionModule, ElectionTiming};
@@ -49,7 +50,7 @@ pub(crate) trait Told: Election {
     fn candidacy(&self) -> String;
 
     /// The description of a message.
-    fn describe(msg: &Message) -> String;
+    fn describe(msg: &Message<PeerMessage>) -> String;
 }
 
 /// Servers that only run the election algorithm.
@@ -90,7 +91,7 @@ impl<E: Told> Play<E> {
         }
         for (to, msg) in outbox.take_to_nodes() {
             let to = to.expect("elections never broadcast");
-            _ = writeln!(self.output, "{id} -> {to} {}", E::describe(&msg));
+            _ = writeln!(self.output, "{id} -> {to} {}", E::describe(&decoded(&msg)));
             self.wires.send(id, &to, msg);
         }
     }
@@ -117,7 +118,7 @@ impl<E: Told> Play<E> {
         let turn = self.wires.take();
         for Flight { from, to, msg } in &turn {
             if self.nodes.contains_key(to) {
-                self.step(to, |node, now, cm| node.handle_message(msg, now, cm));
+                self.step(to, |node, now, cm| node.handle_message(&decoded(msg), now, cm));
             } else {
                 self.write_lost(from, to, msg);
             }
@@ -137,8 +138,8 @@ impl<E: Told> Play<E> {
         }
     }
 
-    fn write_lost(&mut self, from: &NodeId, to: &NodeId, msg: &Message) {
-        _ = writeln!(self.output, "{from} -> {to} {} is lost", E::describe(msg));
+    fn write_lost(&mut self, from: &NodeId, to: &NodeId, msg: &Envelope) {
+        _ = writeln!(self.output, "{from} -> {to} {} is lost", E::describe(&decoded(msg)));
     }
 
     fn wait(&mut self, ms: u64) {
@@ -150,6 +151,10 @@ impl<E: Told> Play<E> {
             }
         }
     }
+}
+
+fn decoded(msg: &Envelope) -> Message<PeerMessage> {
+    PeerMessage::of_ring(msg).expect("what servers send can be read")
 }
 
 /// Details of the state: the progress of a candidate, the term of other servers.
@@ -174,7 +179,7 @@ impl Told for ElectionModule {
         text
     }
 
-    fn describe(msg: &Message) -> String {
+    fn describe(msg: &Message<PeerMessage>) -> String {
         let side = |toward: &Side| format!("{toward:?}").to_lowercase();
         match Self::parse_message(msg).expect("what servers send can be read") {
             ElectionContent::Probe { id, counter, k, d, toward } => {
@@ -209,8 +214,8 @@ impl Told for BullyElection {
         format!("round={} {stage}", self.counter())
     }
 
-    fn describe(msg: &Message) -> String {
-        let kind = msg.message_type;
+    fn describe(msg: &Message<PeerMessage>) -> String {
+        let kind = msg.type_name();
         match Self::parse_message(msg).expect("what servers send can be read") {
             BullyMessage::Question(question) => format!("{kind} round={}", question.counter),
             BullyMessage::Ok(ok) => format!("{kind} round={}", ok.counter),

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use goldenscript::{Command, Context, Runner};
 use roundtable::domain::NodeId;
-use roundtable::domain::content::Liveness;
 use roundtable::network::transport::Outbox;
+use roundtable::protocol::content::Liveness;
 use roundtable::server::core::failure_detector::{DetectorEvent, FailureDetector, TimerType};
 use roundtable::server::settings::DetectorTiming;
 

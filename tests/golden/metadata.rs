@@ -5,9 +5,10 @@ use std::error::Error;
 use std::fmt::Write as _;
 
 use goldenscript::{Command, Context, Runner};
-use roundtable::domain::content::{MetadataContent, MetadataVersion};
-use roundtable::domain::{Incarnation, Message, NodeId, Term};
+use roundtable::domain::{Incarnation, NodeId, Term};
 use roundtable::network::transport::Outbox;
+use roundtable::protocol::content::{MetadataContent, MetadataVersion};
+use roundtable::protocol::{Envelope, PeerMessage};
 use roundtable::server::ring::metadata::{MetadataStore, View};
 
 use crate::testkit::links::{Flight, Wires, id_of};
@@ -114,7 +115,8 @@ impl Play {
     fn deliver(&mut self) -> bool {
         let turn = self.wires.take();
         for Flight { to, msg, .. } in &turn {
-            self.step(to, |store, view, cm| store.handle_message(msg, view, cm));
+            let msg = PeerMessage::of_ring(msg).expect("what servers send can be read");
+            self.step(to, |store, view, cm| store.handle_message(&msg, view, cm));
         }
         !turn.is_empty()
     }
@@ -173,7 +175,7 @@ fn number(version: Option<&MetadataVersion>) -> String {
     version.map_or("none".into(), |version| format!("{}.{}", version.term, version.counter))
 }
 
-fn describe(msg: &Message) -> String {
+fn describe(msg: &Envelope) -> String {
     match msg.content.parse().expect("what servers send can be read") {
         MetadataContent::Request { room_id } => format!("request {room_id}"),
         MetadataContent::Collect { term } => format!("collect term={term}"),

@@ -6,11 +6,11 @@ use std::fmt::Write as _;
 use std::time::{Duration, Instant};
 
 use goldenscript::{Context, Runner};
-use roundtable::domain::raft_content::{
+use roundtable::domain::{Incarnation, NodeId, Term};
+use roundtable::network::transport::Outbox;
+use roundtable::protocol::content::raft::{
     AppendEntries, Configuration, InstallSnapshot, NewLeader, ReadIndex, RequestVote, TimeoutNow,
 };
-use roundtable::domain::{Incarnation, Message, MessageType, NodeId, Term};
-use roundtable::network::transport::Outbox;
 use roundtable::server::Step;
 use roundtable::server::consensus::raft::{LeaderPolicy, MembershipChange, RaftNode, RaftTiming};
 use roundtable::server::settings::AckRule;
@@ -28,6 +28,7 @@ mod verb;
 
 use server::Server;
 
+use roundtable::protocol::{Envelope, Message, PeerMessage, RecordType};
 use telling::{describe, entry_text, told};
 use verb::Verb;
 
@@ -147,9 +148,9 @@ impl Play {
         disk.append(&server.disk.records()[0]);
         for (seq, term) in (2..).zip(terms) {
             let counter = term.trim_end_matches("-long").parse()?;
-            let mut entry = Message::new(MessageType::Chat, "alice").with_id(format!("{counter}"));
+            let mut entry = Message::of(RecordType::Chat, "alice").with_id(format!("{counter}"));
             if term.ends_with("-long") {
-                entry.content = "x".repeat(LONG).as_str().into();
+                entry.content = "x".repeat(LONG).into();
             }
             entry.seq = Some(seq);
             entry.term =
@@ -158,7 +159,7 @@ impl Play {
         }
         let term = terms.last().map_or(Ok(0), |term| term.trim_end_matches("-long").parse())?;
         let voted = RequestVote::Voted { term, voted_for: None };
-        disk.append(&Message::new(MessageType::RequestVote, name).with_content(&voted));
+        disk.append(&Message::of(RecordType::RequestVote, name).with_content(&voted));
         server.disk = disk;
         server.disk.sync();
         server.start(&id);
@@ -175,9 +176,10 @@ impl Play {
                         _ = writeln!(self.output, "{from} -> {to} {} is lost", describe(msg));
                     }
                 } else {
+                    let msg = PeerMessage::of_log(msg).expect("servers send what can be read");
                     let handle = |node: &mut RaftNode, step: &Step| {
-                        node.handle_message(from, msg, step)
-                            .expect("servers send what can be read");
+                        node.handle_message(from, msg.content, step)
+                            .expect("servers send what is valid");
                     };
                     self.step(to.as_str(), handle);
                 }
@@ -302,7 +304,7 @@ impl Play {
     fn vote(&mut self, from: &str, to: &str, asked: u64, pre_vote: bool) {
         let term = asked - u64::from(pre_vote);
         let vote = RequestVote::Answer { term, asked, vote_granted: true, pre_vote };
-        let msg = Message::new(MessageType::RequestVote, from).with_content(&vote);
+        let msg = Envelope::typed("REQUEST_VOTE", from).with_content(&vote);
         _ = writeln!(self.output, "{from} -> {to} {}", describe(&msg));
         self.wires.send(&id_of(from), &id_of(to), msg);
     }
@@ -380,7 +382,7 @@ impl Runner for Play {
                 self.step_at(name, Duration::from_millis(*ms), RaftNode::tick);
             }
             Verb::Propose(name, text) => {
-                let chat = Message::new(MessageType::Chat, "alice").with_id(text);
+                let chat = Message::of(RecordType::Chat, "alice").with_id(text);
                 let mut placed = None;
                 self.step(name, |node, step| placed = node.propose(chat, step));
                 if placed.is_none() {

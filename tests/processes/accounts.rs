@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use roundtable::domain::content::{ClientJoin, ErrorContent, Position};
-use roundtable::domain::{Message, MessageType, Secret};
+use roundtable::domain::Secret;
+use roundtable::protocol::content::{ClientJoin, Position};
+use roundtable::protocol::{Envelope, Refusal};
 
 use crate::support::cluster::Cluster;
 use crate::support::wire::{End, Framing, RawClient};
@@ -39,26 +40,25 @@ pub(crate) fn log_in(
 ) -> Result<RawClient, String> {
     let mut client = RawClient::connect(cluster.address(index), Framing::Lines);
     let secret = Some(Secret::named(device));
-    let password = password.map(String::from);
+    let password = password.map(Into::into);
     let join = ClientJoin { secret, password, ..ClientJoin::default() };
     client.name = "alice".into();
-    client.send(&client.message(MessageType::ClientJoin, "hello").with_content(&join));
+    client.send(&client.message("CLIENT_JOIN", "hello").with_content(&join));
     let answer = client.expect("an answer to CLIENT_JOIN");
-    match answer.content.parse::<ErrorContent>() {
-        Ok(error) => Err(error.code),
+    match answer.content.parse::<Refusal>() {
+        Ok(error) => Err(error.code.to_string()),
         Err(_) => Ok(client),
     }
 }
 
 /// Waits until the server closes the connection of a session whose login is over.
 fn wait_logged_out(client: &mut RawClient) {
-    let error =
-        client.wait_for("the end of the login", |msg| msg.message_type == MessageType::Error);
-    assert_eq!(error.content.parse::<ErrorContent>().unwrap().code, "PASSWORD_NEEDED");
+    let error = client.wait_for("the end of the login", |msg| msg.type_name() == "ERROR");
+    assert_eq!(error.content.parse::<Refusal>().unwrap().code.as_str(), "PASSWORD_NEEDED");
     client.expect_closed();
 }
 
-fn position(chat: &Message) -> Position {
+fn position(chat: &Envelope) -> Position {
     chat.position.clone().unwrap()
 }
 

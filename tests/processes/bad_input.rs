@@ -5,9 +5,8 @@ use std::time::{Duration, Instant};
 use crate::support::cluster::Cluster;
 use crate::support::wire::{Framing, RawClient, framed};
 use crate::support::{DEADLINE, wait_until};
-use roundtable::domain::content::ErrorContent;
 use roundtable::domain::ids::Name;
-use roundtable::domain::{Message, MessageType};
+use roundtable::protocol::{Envelope, Refusal};
 use serde_json::json;
 
 // ---------------------------------------------------------------- frames
@@ -100,8 +99,8 @@ fn a_frame_of_the_default_limit_is_taken_and_one_byte_more_is_not() {
         let text = "x".repeat(1024 * 1024 - empty);
         client.chat_acked("lobby", "long", &text);
         client.chat("lobby", "long", &format!("{text}x"));
-        let answer = client.wait_for("the ERROR", |msg| msg.message_type == MessageType::Error);
-        let error: ErrorContent = answer.content.parse().unwrap();
+        let answer = client.wait_for("the ERROR", |msg| msg.type_name() == "ERROR");
+        let error: Refusal = answer.content.parse().unwrap();
         let wanted = "frame of 1048577 bytes exceeds the limit of 1048576";
         assert_eq!((error.code.as_str(), error.reason.as_str()), ("FRAME_TOO_LONG", wanted));
         client.expect_closed();
@@ -198,7 +197,7 @@ impl Refusals {
         let (id, error) = stranger.expect_error(code);
         assert_eq!((id.as_str(), error.reason.as_str()), ("m", reason), "{frame}");
         let answer = stranger.say_join("eve", "eve's-session");
-        assert_eq!(answer.message_type, MessageType::Ack, "{}", answer.serialize());
+        assert_eq!(answer.type_name(), "ACK", "{}", answer.serialize());
     }
 }
 
@@ -366,28 +365,28 @@ fn a_name_in_use_is_refused_on_every_server_and_is_free_again_when_its_owner_lea
     cluster.wait_members("lobby", &["ann"]);
     for server in 0..3 {
         let mut double = RawClient::connect(cluster.address(server), Framing::Lines);
-        double.send(&Message::new(MessageType::ClientJoin, "ann").with_id("hello"));
+        double.send(&Envelope::typed("CLIENT_JOIN", "ann").with_id("hello"));
         let answer = wait_until("the name is refused", || {
             // Ann must answer the server's HEARTBEAT to stay connected.
             let _ = ann.next(Duration::from_millis(20));
             double.next(Duration::from_millis(20)).ok()
         });
-        let error: ErrorContent = answer.content.parse().unwrap();
+        let error: Refusal = answer.content.parse().unwrap();
         assert_eq!((answer.message_id.as_str(), error.code.as_str()), ("hello", "NAME_IN_USE"));
         assert_eq!(error.reason, "the name \"ann\" is in use on n1; choose another");
         double.expect_closed();
     }
     ann.chat_acked("lobby", "m", "I am the one");
-    ann.send(&ann.message(MessageType::ClientLeave, "bye"));
+    ann.send(&ann.message("CLIENT_LEAVE", "bye"));
     ann.wait_for("the ACK of CLIENT_LEAVE", |msg| msg.message_id == "bye");
     cluster.wait_members("lobby", &[]);
     for server in 0..3 {
         let mut next = wait_until("the name is free", || {
             let mut next = RawClient::connect(cluster.address(server), Framing::Lines);
             let answer = next.say_join("ann", &format!("session-{server}"));
-            (answer.message_type == MessageType::Ack).then_some(next)
+            (answer.type_name() == "ACK").then_some(next)
         });
-        next.send(&next.message(MessageType::ClientLeave, "bye"));
+        next.send(&next.message("CLIENT_LEAVE", "bye"));
         next.expect("the ACK of CLIENT_LEAVE");
     }
     cluster.assert_serves();
@@ -421,16 +420,16 @@ fn a_client_that_stops_reading_is_cut_off_and_nobody_waits_for_it() {
     let mut read = 0;
     let last = loop {
         match slow.next(DEADLINE) {
-            Ok(msg) if msg.message_type == MessageType::Chat => {
+            Ok(msg) if msg.type_name() == "CHAT" => {
                 assert_eq!(msg.message_id, read.to_string(), "what is read has no gap");
                 read += 1;
             }
-            Ok(msg) if msg.message_type == MessageType::JoinRoom => {}
+            Ok(msg) if msg.type_name() == "JOIN_ROOM" => {}
             Ok(msg) => break msg,
             Err(end) => panic!("{end:?} before the ERROR, after {read} of {written}"),
         }
     };
-    let error: ErrorContent = last.content.parse().unwrap();
+    let error: Refusal = last.content.parse().unwrap();
     assert_eq!((error.code.as_str(), error.retryable), ("SLOW_CONSUMER", true), "{}", error.reason);
     assert_eq!(error.reason, "more than 65536 bytes are unread; read faster");
     slow.expect_closed();
@@ -454,6 +453,6 @@ fn a_client_that_stops_reading_for_ever_is_closed_all_the_same() {
         written += 1;
     }
     // The members are notified only after the grace time of a lost connection.
-    writer.wait_for("the notice that it left", |msg| msg.message_type == MessageType::LeaveRoom);
+    writer.wait_for("the notice that it left", |msg| msg.type_name() == "LEAVE_ROOM");
     cluster.assert_serves();
 }

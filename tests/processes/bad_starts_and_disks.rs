@@ -6,8 +6,8 @@ use std::time::Duration;
 use crate::support::cluster::{Cluster, Server, free_address};
 use crate::support::wire::{End, RawClient};
 use crate::support::{DEADLINE, wait_until, wait_within};
-use roundtable::domain::MessageType;
-use roundtable::domain::content::ErrorContent;
+
+use roundtable::protocol::{Envelope, Refusal};
 
 // ---------------------------------------------------------------- starts that cannot work
 
@@ -131,9 +131,7 @@ fn a_full_disk_refuses_writes_and_serves_reads_and_loses_nothing_that_was_acknow
         let id = acked.to_string();
         writer.chat("lobby", &id, &text(acked));
         // The message that does not fit is not acknowledged, and the next one is refused.
-        let is_answer = |msg: &roundtable::domain::Message| {
-            matches!(msg.message_type, MessageType::Ack | MessageType::Error)
-        };
+        let is_answer = |msg: &Envelope| matches!(msg.type_name(), "ACK" | "ERROR");
         let answer = wait_within(DEADLINE, || match writer.next(Duration::from_millis(200)) {
             Ok(msg) if is_answer(&msg) => Some(msg),
             Ok(_) => None,
@@ -144,13 +142,13 @@ fn a_full_disk_refuses_writes_and_serves_reads_and_loses_nothing_that_was_acknow
             }
         });
         let answer = answer.expect("an ACK or an ERROR");
-        if answer.message_type == MessageType::Error {
+        if answer.type_name() == "ERROR" {
             break answer;
         }
         assert_eq!(answer.message_id, id);
         acked += 1;
     };
-    let error: ErrorContent = refusal.content.parse().unwrap();
+    let error: Refusal = refusal.content.parse().unwrap();
     assert_eq!((error.code.as_str(), error.retryable), ("STORAGE_FULL", true));
     assert!(error.reason.starts_with("this server cannot store messages ("), "{}", error.reason);
     assert!(error.reason.ends_with("free space there, or use another server"), "{}", error.reason);

@@ -10,8 +10,7 @@ use crate::support::cluster::{Cluster, Server};
 use crate::support::wire::RawClient;
 use crate::support::{DEADLINE, wait_within};
 use crossbeam_channel::{Receiver, TryRecvError, bounded};
-use roundtable::domain::MessageType;
-use roundtable::domain::content::StorageStatus;
+use roundtable::protocol::content::StorageStatus;
 
 const FLAGS: [&str; 4] = ["--design", "sequencer", "--server-timeout-ms", "800"];
 
@@ -34,8 +33,8 @@ fn write_many(address: SocketAddr, name: &str, count: usize) {
             sent += 1;
         }
         let msg = writer.expect("an ACK");
-        assert_ne!(msg.message_type, MessageType::Error, "{}", msg.serialize());
-        acked += usize::from(msg.message_type == MessageType::Ack);
+        assert_ne!(msg.type_name(), "ERROR", "{}", msg.serialize());
+        acked += usize::from(msg.type_name() == "ACK");
     }
 }
 

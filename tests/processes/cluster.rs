@@ -7,11 +7,11 @@ use std::time::Duration;
 use crate::support::cluster::{Cluster, Server, free_address};
 use crate::support::wire::{Framing, RawClient, server_in};
 use crate::support::{DEADLINE, PROGRAM, program, wait_until, wait_within};
-use roundtable::domain::content::{DiscoveryContent, ErrorContent, Hello, Liveness};
-use roundtable::domain::{Message, MessageType};
+use roundtable::protocol::content::{DiscoveryContent, Hello, Liveness};
 
 mod status;
 
+use roundtable::protocol::{Envelope, Refusal};
 use status::check;
 
 // ---------------------------------------------------------------- finding each other
@@ -105,12 +105,12 @@ fn servers_and_clients_find_each_other_by_udp_without_configuration() {
     asker.set_read_timeout(Some(Duration::from_millis(500))).unwrap();
     let padding = "-".repeat(1000);
     let question = DiscoveryContent::Client { cluster: cluster.name.parse().unwrap(), padding };
-    let question = Message::new(MessageType::Discovery, "ann").with_content(&question).serialize();
+    let question = Envelope::typed("DISCOVERY", "ann").with_content(&question).serialize();
     let answer = wait_until("a server answers", || {
         asker.send_to(question.as_bytes(), ("127.255.255.255", port)).unwrap();
         let mut buffer = vec![0; 65536];
         let (count, _) = asker.recv_from(&mut buffer).ok()?;
-        Message::decode(&buffer[..count]).ok()
+        Envelope::decode(&buffer[..count]).ok()
     });
     let Ok(DiscoveryContent::Found { servers, cluster: name, .. }) = answer.content.parse() else {
         panic!("{}", answer.serialize())
@@ -196,9 +196,9 @@ fn a_hello_of_another_cluster_or_design_is_answered_with_an_error() {
         ),
     ] {
         let mut peer = RawClient::connect(address, Framing::Prefixed);
-        peer.send(&Message::new(MessageType::Hello, "n9").with_content(&hello));
+        peer.send(&Envelope::typed("HELLO", "n9").with_content(&hello));
         let answer = peer.expect("an ERROR");
-        let error: ErrorContent = answer.content.parse().unwrap();
+        let error: Refusal = answer.content.parse().unwrap();
         assert_eq!((error.code.as_str(), error.reason), (code, reason));
         peer.expect_closed();
     }
@@ -438,9 +438,9 @@ fn write_until_cut(writer: &mut RawClient) -> (Vec<String>, Option<String>) {
             written += 1;
         }
         match writer.next(DEADLINE) {
-            Ok(msg) if msg.message_type == MessageType::Ack => acked.push(msg.message_id),
-            Ok(msg) if msg.message_type == MessageType::Error => {
-                reason = msg.content.parse::<ErrorContent>().ok().map(|error| error.code);
+            Ok(msg) if msg.type_name() == "ACK" => acked.push(msg.message_id),
+            Ok(msg) if msg.type_name() == "ERROR" => {
+                reason = msg.content.parse::<Refusal>().ok().map(|error| error.code.to_string());
             }
             Ok(_) => {}
             Err(_) => break,

@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Child, Output, Stdio};
 
-use roundtable::domain::content::ClusterStatus;
+use roundtable::protocol::content::ClusterStatus;
 
 use crate::accounts::log_in;
 use crate::support::cluster::{Cluster, free_address};

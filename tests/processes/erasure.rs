@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use roundtable::domain::content::{Deletion, Edit};
-use roundtable::domain::{Kind, Message, MessageType};
+use roundtable::protocol::Envelope;
+use roundtable::protocol::content::{Deletion, Edit};
 
 use crate::accounts::{done, log_in};
 use crate::support::cluster::{Cluster, Server};
@@ -65,11 +65,11 @@ fn an_account_is_exported_and_then_leaves_every_disk_of_a_quiet_cluster() {
     );
 
     let deletion = Deletion { target: "c".into(), ..Deletion::default() };
-    bob.send(&bob.message(MessageType::Delete, "e").in_room(ROOM).with_content(&deletion));
+    bob.send(&bob.message("DELETE", "e").in_room(ROOM).with_content(&deletion));
     bob.wait_ack("e");
     let typo = alice.wait_for("the typo", |msg| msg.message_id == "d").seq.unwrap();
     let edit = Edit { index: typo, text: "it stays".into() };
-    bob.send(&Message::of(Kind::Edit, "").with_id("f").in_room(ROOM).with_content(&edit));
+    bob.send(&Envelope::typed("EDIT", "").with_id("f").in_room(ROOM).with_content(&edit));
     bob.wait_ack("f");
     done(&cluster, 2, &["remove", "alice", "--messages", "--yes"], "");
     drop(bob);

@@ -287,11 +287,11 @@ fn a_join_names_the_account_and_the_real_name() {
     let mut eve = IrcClient::connect(address, "eve");
     eve.ask("CAP REQ :sasl extended-join");
     assert!(eve.log_in("open sesame now").contains(" 903 "));
-    // The name is in Latin-1, partly bold, and too long.
+    // The name is not UTF-8, partly bold, and too long.
     let user = [b"USER e 0 * :\x02\xc8ve\x02 ", &[b'x'; 300][..], b"\r\n"].concat();
     eve.reader.get_mut().write_all(&user).unwrap();
     eve.ask("NICK eve\r\nCAP END");
-    let joined = format!(" JOIN #lobby eve :Ève {}", "x".repeat(195));
+    let joined = format!(" JOIN #lobby eve :\u{fffd}ve {}", "x".repeat(194));
     assert!(eve.ask("JOIN #lobby")[0].ends_with(&joined));
     assert!(bob.wait_for(" JOIN ").ends_with(&joined));
     let refused = eve.ask(&format!("SETNAME :{}", "x".repeat(201)));

@@ -3,12 +3,11 @@
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Stdio};
 
-use roundtable::domain::MessageType;
-use roundtable::domain::content::ErrorContent;
-
 use crate::support::cluster::{Cluster, free_address};
 use crate::support::wire::{Framing, RawClient, ask_status};
 use crate::support::{DEADLINE, program, wait_until, wait_within};
+
+use roundtable::protocol::Refusal;
 
 /// Kills its process when the test ends.
 pub(crate) struct Ended(pub(crate) Child);
@@ -60,7 +59,7 @@ fn a_full_server_says_so_and_still_answers_operators() {
         (0..600).map(|_| RawClient::connect(address, Framing::Lines)).collect();
     let mut late = RawClient::connect(address, Framing::Prefixed);
     let refused = late.say_join("cleo", "cleo");
-    let error: ErrorContent = refused.content.parse().unwrap();
+    let error: Refusal = refused.content.parse().unwrap();
     assert_eq!((error.code.as_str(), error.retryable), ("TOO_MANY_CONNECTIONS", true));
     assert!(error.reason.contains("--connections-max"), "{}", error.reason);
     late.expect_closed();
@@ -72,11 +71,11 @@ fn a_full_server_says_so_and_still_answers_operators() {
     assert!(limits["connections"].refused > 0, "{limits:?}");
     drop(silent);
     // After one client has left, another one is accepted.
-    let goodbye = clients[0].message(MessageType::ClientLeave, "bye");
+    let goodbye = clients[0].message("CLIENT_LEAVE", "bye");
     clients[0].send(&goodbye);
     clients[0].wait_ack("bye");
     wait_until("there is room again", || {
         let mut late = RawClient::connect(address, Framing::Lines);
-        (late.say_join("cleo", "cleo").message_type == MessageType::Ack).then_some(())
+        (late.say_join("cleo", "cleo").type_name() == "ACK").then_some(())
     });
 }

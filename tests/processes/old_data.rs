@@ -8,8 +8,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use roundtable::client::{ChatClient, ClientEvent, ClientSettings, Password};
-use roundtable::domain::{Kind, Message};
+use roundtable::client::{ChatClient, ClientEvent, ClientSettings};
+use roundtable::domain::SecretText;
+use roundtable::protocol::Envelope;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -59,14 +60,14 @@ struct Reader(RawClient);
 impl Reader {
     fn join(address: std::net::SocketAddr, name: &str, content: Value) -> Self {
         let mut reader = Self(RawClient::connect(address, Framing::Prefixed));
-        reader.0.send(&Message::of(Kind::ClientJoin, name).with_id("j").with_content(&content));
+        reader.0.send(&Envelope::typed("CLIENT_JOIN", name).with_id("j").with_content(&content));
         let welcome = reader.answer("j");
         assert!(welcome["code"].is_null(), "{name}: {welcome}");
         reader
     }
 
     fn answer(&mut self, id: &str) -> Value {
-        let is_notice = |msg: &Message| matches!(msg.kind(), Kind::Chat | Kind::Delete);
+        let is_notice = |msg: &Envelope| matches!(msg.type_name(), "CHAT" | "DELETE");
         let answer = self.0.wait_for(id, |msg| msg.message_id == id && !is_notice(msg));
         answer.content.parse().unwrap()
     }
@@ -80,7 +81,7 @@ impl Reader {
     }
 
     /// Joins `room`, and returns all its messages.
-    fn history(&mut self, room: &str) -> Vec<Message> {
+    fn history(&mut self, room: &str) -> Vec<Envelope> {
         let joined = self.ask("JOIN_ROOM", room, json!({"history": 1000}));
         let count = joined["history"].as_u64().unwrap_or_else(|| panic!("{room}: {joined}"));
         let messages = self.0.chats(count as usize);
@@ -225,7 +226,7 @@ fn names_that_only_their_case_told_apart_stay_apart() {
     };
     for (user, room) in [("Dana", "Ops"), ("dana", "ops")] {
         let (new_user, new_room) = (sample.converted(user), sample.converted(room));
-        let password = Some(Password::new(text(&named("accounts", user)["password"])));
+        let password = Some(SecretText::new(text(&named("accounts", user)["password"])));
         let client =
             ChatClient::new(ClientSettings { password, ..ClientSettings::new(new_user) }).unwrap();
         client.start_any(&[server.address.to_string()]).unwrap();
@@ -233,8 +234,9 @@ fn names_that_only_their_case_told_apart_stay_apart() {
         client.send_message("new", new_room).unwrap();
         let events = std::iter::from_fn(|| client.events().recv_timeout(DEADLINE).ok());
         let shown = events.take_while(|event| !matches!(event, ClientEvent::Acked { .. }));
-        let shown = shown.filter_map(|it| {
-            if let ClientEvent::Delivered(it) = it { Some((it.text, it.own)) } else { None }
+        let shown = shown.filter_map(|event| {
+            let ClientEvent::Delivered(delivery) = event else { return None };
+            Some((delivery.text.source().to_string(), delivery.own))
         });
         let old = list(&named("rooms", room)["messages"])
             .iter()

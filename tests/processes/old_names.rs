@@ -10,8 +10,7 @@ use std::path::Path;
 use crate::support::cluster::{Server, free_address};
 use crate::support::wait_until;
 use crate::support::wire::{Framing, RawClient};
-use roundtable::domain::content::ErrorContent;
-use roundtable::domain::{Message, MessageType};
+use roundtable::protocol::{Envelope, Refusal};
 use serde_json::json;
 
 /// Starts the server `n1` on a copy of the folder `name`, and waits until it accepts clients.
@@ -108,15 +107,13 @@ fn of_two_accounts_that_get_one_name_the_first_keeps_its_password() {
             let mut client = RawClient::connect(server.address, Framing::Lines);
             let content = json!({"password": password});
             client.send(
-                &Message::new(MessageType::ClientJoin, "Frank")
-                    .with_id("hello")
-                    .with_content(&content),
+                &Envelope::typed("CLIENT_JOIN", "Frank").with_id("hello").with_content(&content),
             );
             let answer = client.wait_for("an answer", |msg| msg.message_id == "hello");
             answer
                 .content
-                .parse::<ErrorContent>()
-                .map_or_else(|_| "welcome".into(), |error| error.code)
+                .parse::<Refusal>()
+                .map_or_else(|_| "welcome".into(), |error| error.code.to_string())
         };
         assert_eq!(says(None), "PASSWORD_NEEDED");
         assert_eq!(says(Some("second")), "WRONG_PASSWORD");

@@ -9,8 +9,7 @@ use crate::support::cluster::{Cluster, Server};
 use crate::support::disks::{flip_a_bit, room_on, write_some};
 use crate::support::wire::RawClient;
 use crate::support::{QUIET, ROOM, wait_until};
-use roundtable::domain::MessageType;
-use roundtable::domain::content::StorageStatus;
+use roundtable::protocol::content::StorageStatus;
 
 pub(crate) const FLAGS: [&str; 6] =
     ["--design", "raft", "--server-timeout-ms", "800", "--rooms", ROOM];
@@ -164,14 +163,14 @@ fn no_message_stops_the_servers() {
     // A message that could not be applied must be refused when it arrives.
     for id in ["", &"i".repeat(1000), "two\nlines\0"] {
         writer.chat(ROOM, id, "an ugly id");
-        writer.wait_for("the ERROR", |msg| msg.message_type == MessageType::Error);
+        writer.wait_for("the ERROR", |msg| msg.type_name() == "ERROR");
     }
     for content in ["[[[[]]]]", "{\"target\":7}", "{}", "null"] {
         let delete = format!(
             "{{\"type\":\"DELETE\",\"message_id\":\"d\",\"sender_id\":\"writer\",\"room_id\":\"{ROOM}\",\"content\":{content}}}"
         );
         writer.send_frame(&delete);
-        writer.wait_for("the ERROR", |msg| msg.message_type == MessageType::Error);
+        writer.wait_for("the ERROR", |msg| msg.type_name() == "ERROR");
     }
     wait_equal(&cluster);
     // A restart applies everything in the log again.

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use crate::support::cluster::Cluster;
 use crate::support::wire::RawClient;
 use crate::support::{ROOM, wait_until};
-use roundtable::domain::content::StorageStatus;
+use roundtable::protocol::content::StorageStatus;
 use serde_json::Value;
 
 const FLAGS: [&str; 10] = [

@@ -4,7 +4,8 @@ use std::fs;
 use std::path::Path;
 
 use roundtable::cli::render::local;
-use roundtable::domain::{ChainHead, Message};
+use roundtable::domain::ChainHead;
+use roundtable::protocol::{Envelope, Message};
 use roundtable::storage::{copy_folder, record};
 
 use crate::raft_mishaps::{FLAGS, wait_voters};
@@ -55,7 +56,7 @@ fn recover(cluster: &mut Cluster, cluster_id: &str) {
 }
 
 /// The messages of the room on n1.
-pub(crate) fn messages(cluster: &Cluster) -> Vec<Message> {
+pub(crate) fn messages(cluster: &Cluster) -> Vec<Envelope> {
     let mut reader = RawClient::join(cluster.address(0), "reader");
     let joined = reader.join_room(ROOM, u32::MAX);
     reader.chats(joined.history as usize)
@@ -92,7 +93,8 @@ fn a_cluster_is_restored_as_it_was_at_a_time_and_without_an_entry() {
 
     let skipped = all[100].seq.unwrap().to_string();
     restore(&mut cluster, &backup, &["--until", &time(110), "--skip", &skipped]);
-    let is_wanted = |msg: &&Message| msg.timestamp <= all[110].timestamp && msg.seq != all[100].seq;
+    let is_wanted =
+        |msg: &&Envelope| msg.timestamp <= all[110].timestamp && msg.seq != all[100].seq;
     let wanted: Vec<&str> = all.iter().filter(is_wanted).map(|msg| msg.content.text()).collect();
     assert!((110..200).contains(&wanted.len()));
     (0..3).for_each(|index| assert_eq!(room_on(&cluster, index), wanted));
@@ -151,7 +153,7 @@ fn the_hash_chain_reveals_a_changed_text_with_a_valid_checksum_and_a_missing_end
     let file = format!("{backup}/log/00000001.jsonl");
     let mut forged = Vec::new();
     for line in lines.lines() {
-        let message = Message::decode(line.replace("alice-7", "alice-x").as_bytes()).unwrap();
+        let message = Message::read(line.replace("alice-7", "alice-x").as_bytes()).unwrap();
         record::encode(&message, &mut forged);
     }
     fs::write(&file, forged).unwrap();

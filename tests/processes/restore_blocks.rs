@@ -7,8 +7,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
 use roundtable::cli::render::local;
-use roundtable::domain::MessageType;
-use roundtable::domain::content::Deletion;
+use roundtable::protocol::content::Deletion;
 use roundtable::server::replicated_log::offline::{OfflineLog, Wanted, check_chain};
 use roundtable::storage::history::Database;
 use roundtable::storage::{self, Stored};
@@ -42,7 +41,7 @@ fn say(client: &mut RawClient, seed: u64) {
 fn delete(client: &mut RawClient, seed: u64) {
     let (deletion, id) =
         (Deletion { target: format!("m{seed}"), ..Deletion::default() }, format!("d{seed}"));
-    client.send(&client.message(MessageType::Delete, &id).in_room(ROOM).with_content(&deletion));
+    client.send(&client.message("DELETE", &id).in_room(ROOM).with_content(&deletion));
     client.wait_ack(&id);
 }
 

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use roundtable::domain::content::{Deletion, JoinRoom, Mode, ModeChange, Rule, SearchPage};
-use roundtable::domain::{Message, MessageType};
+use roundtable::protocol::Refusal;
+use roundtable::protocol::content::{Deletion, JoinRoom, Mode, ModeChange, Rule, SearchPage};
 use serde::Serialize;
 use serde_json::json;
 
@@ -23,7 +23,7 @@ fn page(client: &mut RawClient, query: &str, before: Option<u64>) -> SearchPage 
     wait_until("the index is complete", || {
         ask(client, query, before);
         let answer = client.wait_for("the answer", |msg| msg.message_id == "s");
-        assert!(answer.kind() == roundtable::domain::Kind::Search, "{answer:?}");
+        assert_eq!(answer.type_name(), "SEARCH", "{answer:?}");
         answer.content.parse().ok().filter(|page: &SearchPage| !page.incomplete)
     })
 }
@@ -42,14 +42,13 @@ fn mark(speaker: &mut RawClient, reader: &mut RawClient, text: &str) {
     wait_until("it is found", || (find(reader, text) == [text]).then_some(()));
 }
 
-fn request(client: &mut RawClient, kind: MessageType, room: &str, content: &impl Serialize) {
-    let msg: Message = client.message(kind, "").in_room(room).with_content(content);
+fn request(client: &mut RawClient, type_name: &'static str, room: &str, content: &impl Serialize) {
+    let msg = client.message(type_name, "").in_room(room).with_content(content);
     let id = format!("r{}", crc32fast::hash(&msg.to_frame()));
     client.send(&msg.with_id(&id));
-    let answer = client.wait_for("the answer", |msg| {
-        msg.message_id == id && msg.message_type != MessageType::Mode
-    });
-    assert_ne!(answer.message_type, MessageType::Error, "{answer:?}");
+    let answer =
+        client.wait_for("the answer", |msg| msg.message_id == id && msg.type_name() != "MODE");
+    assert_ne!(answer.type_name(), "ERROR", "{answer:?}");
 }
 
 #[test]
@@ -69,12 +68,12 @@ fn a_user_finds_only_what_the_user_may_read_now() {
     assert_eq!(find(&mut eve, "te").len(), 6, "she could join all rooms");
 
     let private = json!({"kind": "access", "room": "team", "change": "private"});
-    request(&mut alice, MessageType::Account, "", &private);
+    request(&mut alice, "ACCOUNT", "", &private);
     let (key, ban) = (Rule::Key("k".into()), Rule::Ban("e*".into()));
     for (room, rule) in
         [("secret", Rule::Secret), ("keyed", key), ("invited", Rule::InviteOnly), ("banned", ban)]
     {
-        request(&mut alice, MessageType::Mode, room, &Mode { change: ModeChange::Rule(rule) });
+        request(&mut alice, "MODE", room, &Mode { change: ModeChange::Rule(rule) });
     }
     let in_lobby = format!("Tée in {ROOM}");
     let found = page(&mut eve, "te", None);
@@ -82,7 +81,8 @@ fn a_user_finds_only_what_the_user_may_read_now() {
     for query in ["in:team", "in:nowhere", "in:alice+bob"] {
         ask(&mut eve, query, None);
         let answer = eve.wait_for("the answer", |msg| msg.message_id == "s");
-        assert!(format!("{answer:?}").contains("no room or person has the name"), "{query}");
+        let reason = answer.content.parse::<Refusal>().unwrap().reason;
+        assert!(reason.contains("no room or person has the name"), "{query}");
     }
     for query in ["#secret", "in:@alice", "two", "", "\" * - from:"] {
         assert_eq!(page(&mut eve, query, None), SearchPage::default(), "{query}");
@@ -91,20 +91,20 @@ fn a_user_finds_only_what_the_user_may_read_now() {
     assert_eq!(find(&mut bob, "te"), ["tea for two", "Tée in banned", &in_lobby]);
     assert_eq!(find(&mut bob, "in:@alice"), ["tea for two"]);
     let with_key = JoinRoom { key: Some("k".into()), ..JoinRoom::default() };
-    request(&mut bob, MessageType::JoinRoom, "keyed", &with_key);
+    request(&mut bob, "JOIN_ROOM", "keyed", &with_key);
     assert_eq!(find(&mut bob, "#keyed from:alice after:2020-01-01"), ["Tée in keyed"]);
     assert!(find(&mut bob, "te before:2020-01-01").is_empty());
 
     let deletion = Deletion { target: ROOM.into(), ..Deletion::default() };
-    request(&mut alice, MessageType::Delete, ROOM, &deletion);
+    request(&mut alice, "DELETE", ROOM, &deletion);
     assert!(find(&mut eve, "te").is_empty());
     ask(&mut eve, &"x".repeat(257), None);
     assert!(eve.expect_error("INVALID_FIELD").1.reason.contains("more than 256 characters"));
 
     // The next owner of a name does not find the conversations of the former one.
-    request(&mut bob, MessageType::ClientLeave, "", &json!({}));
+    request(&mut bob, "CLIENT_LEAVE", "", &json!({}));
     let mut other = RawClient::connect(cluster.address(1), Framing::Lines);
-    assert_eq!(other.say_join("bob", "another session").message_type, MessageType::Ack);
+    assert_eq!(other.say_join("bob", "another session").type_name(), "ACK");
     assert!(find(&mut other, "two").is_empty());
 }
 

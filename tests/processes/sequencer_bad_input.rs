@@ -6,9 +6,10 @@ use std::fs;
 use crate::support::cluster::{Cluster, Server, free_address};
 use crate::support::wait_until;
 use crate::support::wire::{Framing, RawClient};
-use roundtable::domain::content::Hello;
-use roundtable::domain::raft_content::{AppendEntries, NewLeader, RequestVote};
-use roundtable::domain::{Content, Message, MessageType, Term};
+use roundtable::domain::Term;
+use roundtable::protocol::content::Hello;
+use roundtable::protocol::content::raft::{AppendEntries, NewLeader, RequestVote};
+use roundtable::protocol::{Envelope, Message, RecordType};
 
 const FLAGS: [&str; 4] = ["--design", "sequencer", "--server-timeout-ms", "800"];
 
@@ -152,7 +153,7 @@ fn a_term_from_the_future_does_not_stick() {
         dialled: None,
         refuses_guests: false,
     };
-    let mut entry = Message::new(MessageType::Chat, "n9").with_id("x").in_room("lobby");
+    let mut entry = Message::of(RecordType::Chat, "n9").with_id("x").in_room("lobby");
     (entry.seq, entry.term, entry.session) = (Some(1), Some(term(1 << 50)), Some("s".into()));
     let append = AppendEntries::Request {
         term: 1 << 50,
@@ -169,17 +170,12 @@ fn a_term_from_the_future_does_not_stick() {
     let vote =
         RequestVote::Answer { term: 1 << 50, asked: 1 << 50, vote_granted: true, pre_vote: false };
     let mut peer = RawClient::connect(cluster.address(0), Framing::Prefixed);
-    peer.send(&Message::new(MessageType::Hello, "n9").with_content(&hello));
-    for (message_type, content) in [
-        (MessageType::AppendEntries, Content::object(&append)),
-        (MessageType::RequestVote, Content::object(&vote)),
-        (MessageType::ElectionOk, Content::object(&vote)),
-        (MessageType::Coordinator, Content::object(&NewLeader { term: term(1 << 50) })),
-    ] {
-        let mut msg = Message::new(message_type, "n9").with_id("future");
-        msg.content = content;
-        peer.send(&msg);
-    }
+    peer.send(&Envelope::typed("HELLO", "n9").with_content(&hello));
+    let future = |type_name| Envelope::typed(type_name, "n9").with_id("future");
+    peer.send(&future("APPEND_ENTRIES").with_content(&append));
+    peer.send(&future("REQUEST_VOTE").with_content(&vote));
+    peer.send(&future("ELECTION_OK").with_content(&vote));
+    peer.send(&future("COORDINATOR").with_content(&NewLeader { term: term(1 << 50) }));
     wait_until("n1 says what is wrong", || {
         let log = cluster.servers[0].log();
         let told =

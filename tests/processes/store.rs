@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use roundtable::domain::MessageType;
-use roundtable::domain::content::Deletion;
+use roundtable::protocol::content::Deletion;
 use roundtable::storage::history::{Block, Database};
 
 use crate::accounts::{done, log_in};
@@ -160,7 +159,7 @@ fn old_messages_that_are_deleted_or_dropped_leave_every_file() {
     }
 
     let deletion = Deletion { target: "c".into(), ..Deletion::default() };
-    bob.send(&bob.message(MessageType::Delete, "d").in_room(ROOM).with_content(&deletion));
+    bob.send(&bob.message("DELETE", "d").in_room(ROOM).with_content(&deletion));
     bob.wait_ack("d");
     done(&cluster, 2, &["remove", "alice", "--messages", "--yes"], "");
     wait_erased(&cluster, &[deleted, of_alice]);

@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use crate::support::cluster::{Cluster, Server};
 use crate::support::wire::RawClient;
 use crate::support::{DEADLINE, program, wait_until};
-use roundtable::domain::content::TimeState;
+use roundtable::protocol::content::TimeState;
 use tempfile::TempDir;
 
 const MINUTE: Duration = Duration::from_secs(60);

@@ -4,8 +4,6 @@ use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
-use roundtable::domain::MessageType;
-
 use crate::support::cluster::{Cluster, Server, free_address};
 use crate::support::wire::{Framing, RawClient, UPGRADE};
 use crate::support::{DEADLINE, wait_until};
@@ -75,7 +73,7 @@ fn a_page_and_a_terminal_talk_in_each_design() {
             assert_eq!(to.texts(1), [text.as_str()]);
             from.wait_ack(&n.to_string());
         }
-        let answer = page.message(MessageType::ClientLeave, "bye");
+        let answer = page.message("CLIENT_LEAVE", "bye");
         page.send(&answer);
         page.wait_ack("bye");
     }
@@ -94,7 +92,7 @@ fn a_page_moves_to_another_server_when_its_own_dies() {
     assert!(!answer.starts_with("HTTP/1.1 403"), "{answer}");
     let mut page = wait_until("the other server takes the page", || {
         let mut page = RawClient::connect(cluster.address(1), Framing::WebSocket);
-        (page.say_join("page", "page").message_type == MessageType::Ack).then_some(page)
+        (page.say_join("page", "page").type_name() == "ACK").then_some(page)
     });
     page.resume_room("lobby", position);
     page.chat("lobby", "2", "after");

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use roundtable::domain::NodeId;
-use roundtable::domain::content::ClusterStatus;
+use roundtable::protocol::content::ClusterStatus;
 use tempfile::TempDir;
 
 pub(crate) use super::testkit::process::Server;

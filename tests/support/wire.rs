@@ -4,10 +4,11 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Shutdown, SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
-use roundtable::domain::content::{
-    ClientJoin, ClusterStatus, ErrorContent, JoinRoom, Joined, Position, ServerStatus,
+use roundtable::domain::Secret;
+use roundtable::protocol::content::{
+    ClientJoin, ClusterStatus, JoinRoom, Joined, Position, ServerStatus,
 };
-use roundtable::domain::{Message, MessageType, Secret};
+use roundtable::protocol::{Envelope, Refusal};
 use socket2::{Domain, Socket, Type};
 
 use super::DEADLINE;
@@ -97,16 +98,14 @@ impl RawClient {
     pub(crate) fn join_framed(address: SocketAddr, name: &str, framing: Framing) -> Self {
         let mut client = Self::connect(address, framing);
         let answer = client.say_join(name, name);
-        assert_eq!(answer.message_type, MessageType::Ack, "{name}: {}", answer.serialize());
+        assert_eq!(answer.type_name(), "ACK", "{name}: {}", answer.serialize());
         client
     }
 
     /// Sends CLIENT_JOIN and returns the answer.
-    pub(crate) fn say_join(&mut self, name: &str, session: &str) -> Message {
+    pub(crate) fn say_join(&mut self, name: &str, session: &str) -> Envelope {
         let join = ClientJoin { secret: Some(Secret::named(session)), ..ClientJoin::default() };
-        self.send(
-            &Message::new(MessageType::ClientJoin, name).with_id("hello").with_content(&join),
-        );
+        self.send(&Envelope::typed("CLIENT_JOIN", name).with_id("hello").with_content(&join));
         self.name = name.into();
         self.expect("an answer to CLIENT_JOIN")
     }
@@ -125,9 +124,9 @@ impl RawClient {
     pub(crate) fn try_join_room(&mut self, room: &str, history: u32) -> Option<Joined> {
         let join = JoinRoom { history: Some(history), ..JoinRoom::default() };
         let answer = self.ask_join_room(room, &join);
-        if answer.message_type == MessageType::Error {
-            let error: ErrorContent = answer.content.parse().unwrap();
-            assert_eq!(error.code, "NOT_READY", "{}", error.reason);
+        if answer.type_name() == "ERROR" {
+            let error: Refusal = answer.content.parse().unwrap();
+            assert_eq!(error.code.as_str(), "NOT_READY", "{}", error.reason);
             return None;
         }
         Some(answer.content.parse().unwrap())
@@ -135,13 +134,13 @@ impl RawClient {
 
     fn say_join_room(&mut self, room: &str, join: &JoinRoom) -> Joined {
         let ack = self.ask_join_room(room, join);
-        assert_eq!(ack.message_type, MessageType::Ack, "{}", ack.serialize());
+        assert_eq!(ack.type_name(), "ACK", "{}", ack.serialize());
         ack.content.parse().unwrap()
     }
 
-    fn ask_join_room(&mut self, room: &str, join: &JoinRoom) -> Message {
+    fn ask_join_room(&mut self, room: &str, join: &JoinRoom) -> Envelope {
         let id = "join-room";
-        self.send(&self.message(MessageType::JoinRoom, id).in_room(room).with_content(join));
+        self.send(&self.message("JOIN_ROOM", id).in_room(room).with_content(join));
         self.wait_for("the answer to JOIN_ROOM", |msg| msg.message_id == id)
     }
 
@@ -150,31 +149,27 @@ impl RawClient {
         self.send(&self.chat_message(room, id, text));
     }
 
-    pub(crate) fn chat_message(&self, room: &str, id: &str, text: &str) -> Message {
-        let mut chat = self.message(MessageType::Chat, id).in_room(room);
-        chat.content = text.into();
-        chat
+    pub(crate) fn chat_message(&self, room: &str, id: &str, text: &str) -> Envelope {
+        self.message("CHAT", id).in_room(room).with_content(text)
     }
 
     /// Sends `text` and waits for the ACK; drops earlier messages.
-    pub(crate) fn chat_acked(&mut self, room: &str, id: &str, text: &str) -> Message {
+    pub(crate) fn chat_acked(&mut self, room: &str, id: &str, text: &str) -> Envelope {
         self.chat(room, id, text);
         self.wait_ack(id)
     }
 
-    pub(crate) fn wait_ack(&mut self, id: &str) -> Message {
-        let is_answer = |msg: &Message| {
-            msg.message_id == id
-                && matches!(msg.message_type, MessageType::Ack | MessageType::Error)
-        };
+    pub(crate) fn wait_ack(&mut self, id: &str) -> Envelope {
+        let is_answer =
+            |msg: &Envelope| msg.message_id == id && matches!(msg.type_name(), "ACK" | "ERROR");
         let answer = self.wait_for(&format!("the ACK of {id}"), is_answer);
-        assert_eq!(answer.message_type, MessageType::Ack, "{}", answer.serialize());
+        assert_eq!(answer.type_name(), "ACK", "{}", answer.serialize());
         answer
     }
 
     /// The next `count` CHATs; drops other messages.
-    pub(crate) fn chats(&mut self, count: usize) -> Vec<Message> {
-        let is_chat = |msg: &Message| msg.message_type == MessageType::Chat;
+    pub(crate) fn chats(&mut self, count: usize) -> Vec<Envelope> {
+        let is_chat = |msg: &Envelope| msg.type_name() == "CHAT";
         (0..count).map(|n| self.wait_for(&format!("CHAT {n} of {count}"), is_chat)).collect()
     }
 
@@ -185,10 +180,10 @@ impl RawClient {
 
     /// Panics if a CHAT arrives before the answer to a new request.
     pub(crate) fn expect_no_chat(&mut self) {
-        self.send(&self.message(MessageType::Status, "anything-else?"));
+        self.send(&self.message("STATUS", "anything-else?"));
         loop {
             let msg = self.expect("the answer to STATUS");
-            assert_ne!(msg.message_type, MessageType::Chat, "too many: {}", msg.serialize());
+            assert_ne!(msg.type_name(), "CHAT", "too many: {}", msg.serialize());
             if msg.message_id == "anything-else?" {
                 return;
             }
@@ -196,11 +191,11 @@ impl RawClient {
     }
 
     /// The next message, which must be an ERROR with `code`.
-    pub(crate) fn expect_error(&mut self, code: &str) -> (String, ErrorContent) {
+    pub(crate) fn expect_error(&mut self, code: &str) -> (String, Refusal) {
         let msg = self.expect(&format!("ERROR {code}"));
-        assert_eq!(msg.message_type, MessageType::Error, "{code}: {}", msg.serialize());
-        let error: ErrorContent = msg.content.parse().unwrap();
-        assert_eq!(error.code, code, "{}", error.reason);
+        assert_eq!(msg.type_name(), "ERROR", "{code}: {}", msg.serialize());
+        let error: Refusal = msg.content.parse().unwrap();
+        assert_eq!(error.code.as_str(), code, "{}", error.reason);
         (msg.message_id, error)
     }
 
@@ -215,20 +210,20 @@ impl RawClient {
 
     /// Sends STATUS and returns the answer.
     pub(crate) fn status(&mut self) -> ClusterStatus {
-        self.send(&self.message(MessageType::Status, "status"));
-        let answer = self.wait_for("STATUS", |msg| msg.message_type == MessageType::Status);
+        self.send(&self.message("STATUS", "status"));
+        let answer = self.wait_for("STATUS", |msg| msg.type_name() == "STATUS");
         answer.content.parse().unwrap()
     }
 
-    pub(crate) fn message(&self, message_type: MessageType, id: &str) -> Message {
-        Message::new(message_type, self.name.as_str()).with_id(id)
+    pub(crate) fn message(&self, type_name: &'static str, id: &str) -> Envelope {
+        Envelope::typed(type_name, self.name.as_str()).with_id(id)
     }
 
-    pub(crate) fn send(&mut self, msg: &Message) {
+    pub(crate) fn send(&mut self, msg: &Envelope) {
         self.try_send(msg).unwrap_or_else(|error| panic!("{}: {error}", self.name));
     }
 
-    pub(crate) fn try_send(&mut self, msg: &Message) -> io::Result<()> {
+    pub(crate) fn try_send(&mut self, msg: &Envelope) -> io::Result<()> {
         let bytes = framed(self.framing, msg.serialize().as_bytes());
         self.stream.write_all(&bytes)
     }
@@ -250,12 +245,12 @@ impl RawClient {
     }
 
     /// The next message. Panics if none arrives in time, with `what` the test expected.
-    pub(crate) fn expect(&mut self, what: &str) -> Message {
+    pub(crate) fn expect(&mut self, what: &str) -> Envelope {
         self.next(DEADLINE).unwrap_or_else(|end| panic!("{}: {end:?} instead of {what}", self.name))
     }
 
     /// The next message for which `wanted` returns true; drops the others.
-    pub(crate) fn wait_for(&mut self, what: &str, wanted: impl Fn(&Message) -> bool) -> Message {
+    pub(crate) fn wait_for(&mut self, what: &str, wanted: impl Fn(&Envelope) -> bool) -> Envelope {
         let deadline = Instant::now() + DEADLINE;
         let mut last = None;
         loop {
@@ -269,16 +264,16 @@ impl RawClient {
     }
 
     /// The next message within `limit`. Answers HEARTBEATs and does not return them.
-    pub(crate) fn next(&mut self, limit: Duration) -> Result<Message, End> {
+    pub(crate) fn next(&mut self, limit: Duration) -> Result<Envelope, End> {
         let deadline = Instant::now() + limit;
         loop {
             while let Some(frame) = self.take_frame() {
-                let msg = Message::decode(&frame)
+                let msg = Envelope::decode(&frame)
                     .unwrap_or_else(|error| panic!("{error}: {}", String::from_utf8_lossy(&frame)));
-                if msg.message_type != MessageType::Heartbeat {
+                if msg.type_name() != "HEARTBEAT" {
                     return Ok(msg);
                 }
-                let _ = self.try_send(&self.message(MessageType::Heartbeat, ""));
+                let _ = self.try_send(&self.message("HEARTBEAT", ""));
             }
             let left = deadline.saturating_duration_since(Instant::now());
             // Zero would mean no timeout.
@@ -354,7 +349,7 @@ pub(crate) fn framed(framing: Framing, body: &[u8]) -> Vec<u8> {
 /// The STATUS of the server at `address`; `None` if it does not answer.
 pub(crate) fn ask_status(address: SocketAddr) -> Option<ClusterStatus> {
     let mut client = RawClient::try_connect(address, Framing::Lines).ok()?;
-    client.try_send(&Message::new(MessageType::Status, "").with_id("status")).ok()?;
+    client.try_send(&Envelope::typed("STATUS", "").with_id("status")).ok()?;
     client.next(Duration::from_secs(2)).ok()?.content.parse().ok()
 }
 

@@ -3,7 +3,8 @@
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 
-use roundtable::domain::{Frame, Incarnation, Message, NodeId};
+use roundtable::domain::{Incarnation, NodeId};
+use roundtable::protocol::{Frame, Message};
 use roundtable::server::consensus::raft::RaftNode;
 use roundtable::server::{ServerNode, planted};
 use roundtable::storage::history::{BlockSource, BlockStore, Job, MemoryStore};
@@ -268,7 +269,7 @@ impl Disk {
 
 fn decode(record: &Frame) -> Message {
     // A server wrote these records, so they are valid.
-    Message::decode(record).expect("a record that was written")
+    Message::read(record).expect("a record that was written")
 }
 
 impl Storage for Disk {
@@ -324,10 +325,10 @@ impl Storage for Disk {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use roundtable::domain::MessageType;
+    use roundtable::protocol::RecordType;
 
     fn record(number: u64) -> Message {
-        let mut record = Message::new(MessageType::Chat, "alice");
+        let mut record = Message::of(RecordType::Chat, "alice");
         record.seq = Some(number);
         record
     }

@@ -4,7 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use roundtable::domain::{Message, NodeId};
+use roundtable::domain::NodeId;
+use roundtable::protocol::Envelope;
 
 /// The directions that are cut between machines, which have ids of the type `H`.
 #[derive(Debug)]
@@ -70,7 +71,7 @@ pub(crate) struct Flight {
     /// The receiver.
     pub(crate) to: NodeId,
     /// The message.
-    pub(crate) msg: Message,
+    pub(crate) msg: Envelope,
 }
 
 /// All messages in flight, in the order in which they were sent.
@@ -82,7 +83,7 @@ pub(crate) struct Wires {
 
 impl Wires {
     /// Sends a message.
-    pub(crate) fn send(&mut self, from: &NodeId, to: &NodeId, msg: Message) {
+    pub(crate) fn send(&mut self, from: &NodeId, to: &NodeId, msg: Envelope) {
         self.flights.push(Flight { from: from.clone(), to: to.clone(), msg });
     }
 

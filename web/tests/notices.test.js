@@ -1,4 +1,4 @@
-// The reminders that servers write. A test in src/domain/content/notice.rs shows that the servers write these cases.
+// The reminders that servers write. A test in src/protocol/content/notice.rs shows that the servers write these cases.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

@@ -14,8 +14,9 @@ use std::collections::VecDeque;
 use std::time::Instant;
 
 use fastrand::Rng;
-use roundtable::domain::{Incarnation, Message, NodeId};
+use roundtable::domain::{Incarnation, NodeId};
 use roundtable::network::transport::Outbox;
+use roundtable::protocol::{Envelope, PeerMessage};
 use roundtable::server::election::{Election, ElectionModule, ElectionTiming};
 
 use crate::race::{bully, id};
@@ -90,7 +91,7 @@ struct Ring {
     ids: Vec<NodeId>,
     nodes: Vec<ElectionModule>,
     /// At `2 * from` to the left neighbour, at `2 * from + 1` to the right one.
-    queues: Vec<VecDeque<Message>>,
+    queues: Vec<VecDeque<Envelope>>,
     /// The queues that are not empty, in no order.
     busy: Vec<usize>,
     now: Instant,
@@ -144,6 +145,7 @@ impl Ring {
         if self.queues[queue].is_empty() {
             self.busy.swap_remove(chosen);
         }
+        let msg = PeerMessage::of_ring(&msg).expect("a message of the election");
         self.step(to, |node, now, cm| node.handle_message(&msg, now, cm));
     }
 }

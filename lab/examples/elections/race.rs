@@ -7,8 +7,9 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
-use roundtable::domain::{Incarnation, Message, NodeId};
+use roundtable::domain::{Incarnation, NodeId};
 use roundtable::network::transport::Outbox;
+use roundtable::protocol::{Envelope, PeerMessage};
 use roundtable::server::consensus::raft::{RaftNode, RaftTiming};
 use roundtable::server::election::{BullyElection, Election, ElectionModule, ElectionTiming};
 use roundtable::server::step::Step;
@@ -105,6 +106,7 @@ fn elect(
         messages += under_way.len() as u64;
         for (to, msg) in under_way {
             let node = to.as_ref().and_then(|to| nodes.get_mut(to)).expect("one receiver");
+            let msg = PeerMessage::of_ring(&msg).expect("a message of the election");
             node.handle_message(&msg, now, &outbox);
         }
         under_way = outbox.take_to_nodes();
@@ -145,8 +147,9 @@ pub(crate) fn raft(n: usize, timeout: u32, starters: Option<usize>, seed: u64) -
         cluster.now += DELAY * step as u32;
         for (from, to, msg) in cluster.arriving(&mut rng) {
             messages += 1;
+            let msg = PeerMessage::of_log(&msg).expect("a message of Raft");
             cluster.step(to, |node, step| {
-                node.handle_message(&from, &msg, step).expect("a message of Raft");
+                node.handle_message(&from, msg.content, step).expect("a message of Raft");
             });
         }
         if agree(cluster.nodes.iter().map(|(node, _)| node.leader())) {
@@ -163,7 +166,7 @@ struct Voters {
     ids: Vec<NodeId>,
     nodes: Vec<(RaftNode, MemoryLog)>,
     /// From whom, to whom, what.
-    under_way: Vec<(NodeId, usize, Message)>,
+    under_way: Vec<(NodeId, usize, Envelope)>,
     now: Instant,
 }
 
@@ -188,7 +191,7 @@ impl Voters {
     }
 
     /// What was under way, in any order that keeps the order of each link: else the same candidate would be first everywhere.
-    fn arriving(&mut self, rng: &mut Rng) -> Vec<(NodeId, usize, Message)> {
+    fn arriving(&mut self, rng: &mut Rng) -> Vec<(NodeId, usize, Envelope)> {
         let mut arriving = std::mem::take(&mut self.under_way);
         let mut places: BTreeMap<(NodeId, usize), u64> = BTreeMap::new();
         arriving.sort_by_cached_key(|(from, to, _)| {

@@ -3,8 +3,9 @@
 
 use std::time::{Duration, Instant};
 
-use roundtable::domain::{Incarnation, Message, MessageType, NodeId, ServerState};
+use roundtable::domain::{Incarnation, NodeId, ServerState};
 use roundtable::network::transport::Outbox;
+use roundtable::protocol::{Message, PeerMessage};
 use roundtable::server::election::bully::{BullyMessage, Stage};
 use roundtable::server::election::{BullyElection, Election, ElectionTiming};
 
@@ -23,7 +24,7 @@ const ROUNDS_MAX: u32 = 30;
 enum Cause<'a> {
     Start,
     Tick,
-    Message(Host, &'a Message),
+    Message(Host, &'a Message<PeerMessage>),
 }
 
 /// The servers; `None` for a dead one.
@@ -78,7 +79,7 @@ impl Bullies {
             }
             Cause::Tick => server.tick(self.now, &outbox),
             Cause::Message(from, msg) => {
-                self.record.tell(format!("{name} receives {} from {}", msg.message_type, id(from)));
+                self.record.tell(format!("{name} receives {} from {}", msg.type_name(), id(from)));
                 match BullyElection::parse_message(msg) {
                     Some(BullyMessage::Question(it)) if from < host => asked_by = Some((from, it)),
                     Some(BullyMessage::Ok(ok)) => {
@@ -103,13 +104,14 @@ impl Bullies {
                 .mistake("a candidate takes the next step of its round", format!("{name} {wrong}"));
         }
         let sent = self.wires.send(host, &outbox, count);
-        let to = |kind| -> Vec<Host> {
-            let gets =
-                |host: &Host| sent.iter().any(|(to, msg)| to == host && msg.message_type == kind);
+        let to = |type_name: &str| -> Vec<Host> {
+            let gets = |host: &Host| {
+                sent.iter().any(|(to, msg)| to == host && msg.type_name() == type_name)
+            };
             (0..count).filter(gets).collect()
         };
         if let Some((from, question)) = asked_by {
-            if !to(MessageType::ElectionOk).contains(&from) {
+            if !to("ELECTION_OK").contains(&from) {
                 let what = format!("{name} did not answer the ELECTION of {}", id(from));
                 self.record.mistake("a higher id answers", what);
             } else if question.counter > round && !campaigns {
@@ -117,9 +119,9 @@ impl Bullies {
                 self.record.mistake("a higher id takes over", what);
             }
         }
-        self.check_questions(host, cause, &to(MessageType::Election));
+        self.check_questions(host, cause, &to("ELECTION"));
         if has_won {
-            self.check_winner(host, cause, &to(MessageType::Coordinator));
+            self.check_winner(host, cause, &to("COORDINATOR"));
         }
     }
 
@@ -162,6 +164,7 @@ impl Bullies {
 
     fn deliver(&mut self, from: Host, to: Host) {
         for msg in self.wires.take(from, to) {
+            let msg = PeerMessage::of_ring(&msg).expect("servers send what can be read");
             self.step(to, Cause::Message(from, &msg));
         }
     }

@@ -6,8 +6,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 
-use roundtable::domain::{Message, NodeId};
+use roundtable::domain::NodeId;
 use roundtable::network::transport::Outbox;
+use roundtable::protocol::Envelope;
 
 /// A server, from 0.
 pub(crate) type Host = usize;
@@ -94,7 +95,7 @@ pub(crate) fn read(text: &str, servers: usize) -> Result<Vec<Move>, String> {
 
 /// The messages on their way. Each link keeps their order.
 #[derive(Debug, Default)]
-pub(crate) struct Wires(BTreeMap<(Host, Host), VecDeque<Message>>);
+pub(crate) struct Wires(BTreeMap<(Host, Host), VecDeque<Envelope>>);
 
 impl Wires {
     /// Sends what `from` has put into `outbox`, and returns it.
@@ -103,7 +104,7 @@ impl Wires {
         from: Host,
         outbox: &Outbox,
         servers: usize,
-    ) -> Vec<(Host, Message)> {
+    ) -> Vec<(Host, Envelope)> {
         let mut sent = Vec::new();
         for (to, msg) in outbox.take_to_nodes() {
             let is_meant = |host: &Host| to.as_ref().map_or(*host != from, |to| *to == id(*host));
@@ -116,7 +117,7 @@ impl Wires {
     }
 
     /// Takes all messages of one link.
-    pub(crate) fn take(&mut self, from: Host, to: Host) -> VecDeque<Message> {
+    pub(crate) fn take(&mut self, from: Host, to: Host) -> VecDeque<Envelope> {
         self.0.remove(&(from, to)).unwrap_or_default()
     }
 

@@ -6,14 +6,14 @@ mod server;
 
 use std::time::{Duration, Instant};
 
-use roundtable::domain::raft_content::{AppendEntries, RequestVote};
-use roundtable::domain::{Message, MessageType};
 use roundtable::network::transport::Outbox;
+use roundtable::protocol::content::raft::{AppendEntries, RequestVote};
 use roundtable::server::Step;
 use roundtable::server::consensus::raft::RaftNode;
 
 use crate::moves::{Host, Kind, Move, Wires, id};
 use crate::search::{Record, Simulation};
+use roundtable::protocol::{Envelope, Message, PeerMessage};
 pub(crate) use rules::OWN_TERM_RULE;
 use rules::{Ballot, Rules};
 use server::Server;
@@ -38,7 +38,11 @@ pub(crate) struct Rafts {
 
 impl Rafts {
     /// Lets `host` act and its disk sync, and checks the result. Returns what it sent.
-    fn step(&mut self, host: Host, act: impl FnOnce(&mut RaftNode, &Step)) -> Vec<(Host, Message)> {
+    fn step(
+        &mut self,
+        host: Host,
+        act: impl FnOnce(&mut RaftNode, &Step),
+    ) -> Vec<(Host, Envelope)> {
         let outbox = Outbox::new();
         let committed = self.servers[host].node.committed();
         self.servers[host].step(self.now, &outbox, act);
@@ -50,11 +54,12 @@ impl Rafts {
         for msg in self.wires.take(from, to) {
             let ballot = Ballot::of(from, &msg, &self.servers[to]);
             let log = self.servers[to].terms();
+            let content = PeerMessage::of_log(&msg).expect("servers send what can be read").content;
             let sent = self.step(to, |node, step| {
-                node.handle_message(&id(from), &msg, step).expect("servers send what can be read");
+                node.handle_message(&id(from), content, step).expect("servers send what is valid");
             });
             let server = &mut self.servers[to];
-            if msg.message_type == MessageType::AppendEntries
+            if msg.type_name() == "APPEND_ENTRIES"
                 && matches!(msg.content.parse(), Ok(AppendEntries::Request { .. }))
             {
                 server.hears_leader = true;
@@ -62,8 +67,7 @@ impl Rafts {
             if server.terms() != log && !server.leads() {
                 self.record.tell(format!("{} gets entries from {}: {server}", id(to), id(from)));
             }
-            let mut answers =
-                sent.iter().filter(|it| it.1.message_type == MessageType::RequestVote);
+            let mut answers = sent.iter().filter(|it| it.1.type_name() == "REQUEST_VOTE");
             let answer = answers.find_map(|(_, msg)| msg.content.parse().ok());
             if let (Some(ballot), Some(RequestVote::Answer { vote_granted, .. })) = (ballot, answer)
             {
@@ -102,7 +106,7 @@ impl Rafts {
             self.now += TICK;
             for host in 0..self.servers.len() {
                 let sent = self.step(host, RaftNode::tick);
-                if !sent.iter().any(|(_, msg)| msg.message_type == MessageType::RequestVote) {
+                if !sent.iter().any(|(_, msg)| msg.type_name() == "REQUEST_VOTE") {
                     continue;
                 }
                 self.record.tell(format!("the timer of {} expires, and it campaigns", id(host)));
@@ -147,8 +151,7 @@ impl Rafts {
 
     fn write(&mut self, host: Host, bytes: usize) {
         if self.servers[host].leads() {
-            let mut chat = Message::new(MessageType::Chat, "alice");
-            chat.content = "x".repeat(bytes).as_str().into();
+            let chat = Message::chat("alice", "x".repeat(bytes));
             let index = self.servers[host].node.last() + 1;
             self.record.tell(format!("{} appends a message as entry {index}", id(host)));
             self.step(host, |node, step| _ = node.propose(chat, step));

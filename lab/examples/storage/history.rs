@@ -9,8 +9,9 @@ use std::path::Path;
 use std::thread;
 use std::time::Duration;
 
-use roundtable::domain::{Content, Message, MessageType, VectorClock};
+use roundtable::domain::VectorClock;
 use roundtable::error::StartError;
+use roundtable::protocol::Message;
 use roundtable::storage::{DataFolder, FileLog, LogOptions, OnDamage, Storage};
 
 const SESSIONS: u64 = 100;
@@ -51,11 +52,10 @@ fn main() -> Result<(), StartError> {
 
 fn chat(folder: &DataFolder, number: u64, rooms: u64) -> Message {
     let session = number % SESSIONS;
-    let mut chat = Message::new(MessageType::Chat, format!("user-{session}"))
+    let text = format!("{number:>10}: a message of some sixty-four bytes, as people say");
+    let mut chat = Message::chat(format!("user-{session}"), text)
         .with_id(format!("{session:08x}-{}", number / SESSIONS + 1))
         .in_room(format!("room-{}", number % rooms));
-    chat.content =
-        Content::Text(format!("{number:>10}: a message of some sixty-four bytes, as people say"));
     chat.session = Some(format!("{:016x}", session.wrapping_mul(0x9e37_79b9_7f4a_7c15)));
     let mut clock = VectorClock::new();
     clock.raise(folder.incarnation(), number / rooms + 1);

@@ -8,8 +8,8 @@
 
 use std::time::{Duration, Instant};
 
-use roundtable::domain::content::Registration;
-use roundtable::domain::{Entry, Message, MessageType};
+use roundtable::protocol::content::Registration;
+use roundtable::protocol::{Entry, Message, RecordType};
 use roundtable::server::chat_state::ReplicatedStorage;
 use roundtable::server::consensus::EntryLog;
 
@@ -26,7 +26,7 @@ fn main() {
     let mut seq = 0;
     for number in 0..SESSIONS {
         seq += 1;
-        let mut join = message(MessageType::ClientJoin, number, "join")
+        let mut join = message(RecordType::ClientJoin, number, "join")
             .with_content(&Registration { since: 1, ..Registration::default() });
         (join.seq, join.timestamp) = (Some(seq), Some(1));
         storage.apply_entry(&join.into());
@@ -83,9 +83,9 @@ fn main() {
     println!("read them, at a start or an install {read:>12.3?}");
 }
 
-fn message(message_type: MessageType, number: u64, id: &str) -> Message {
+fn message(record_type: RecordType, number: u64, id: &str) -> Message {
     let session = format!("{:08x}", number % SESSIONS);
-    let mut msg = Message::new(message_type, format!("user{}", number % SESSIONS))
+    let mut msg = Message::of(record_type, format!("user{}", number % SESSIONS))
         .with_id(format!("{session}-{id}"))
         .in_room(format!("room{}", number % ROOMS));
     msg.session = Some(session);
@@ -94,7 +94,7 @@ fn message(message_type: MessageType, number: u64, id: &str) -> Message {
 
 fn chat(seq: &mut u64, number: u64) -> Message {
     *seq += 1;
-    let mut chat = message(MessageType::Chat, number, &(number / SESSIONS).to_string());
+    let mut chat = message(RecordType::Chat, number, &(number / SESSIONS).to_string());
     chat.content = "a message of some sixty letters, as people write them in rooms".into();
     (chat.seq, chat.timestamp) = (Some(*seq), Some(1 + number));
     chat

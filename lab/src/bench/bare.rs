@@ -28,8 +28,8 @@ use super::figures::new_histogram;
 use super::poller::{Poller, Ready};
 use super::speech::{PREFIX_BYTES, first_frame};
 use super::watch::PATIENCE;
-use roundtable::domain::Message;
 use roundtable::network::framing::Framing;
+use roundtable::protocol::Envelope;
 use roundtable::system::threads::Threads;
 
 /// The poller's key of the listener; the keys of connections follow it.
@@ -186,7 +186,7 @@ impl Relaying {
 
     /// Handles the first two frames of a client: CLIENT_JOIN, which is ignored, and JOIN_ROOM, which names the room.
     fn enter(&mut self, place: usize, body: &[u8]) -> io::Result<()> {
-        let wish = Message::decode(body).map_err(io::Error::other)?;
+        let wish = Envelope::decode(body).map_err(io::Error::other)?;
         if wish.room_id.is_empty() {
             return Ok(());
         }

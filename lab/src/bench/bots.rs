@@ -4,8 +4,8 @@ use std::io;
 use std::net::{SocketAddr, TcpStream};
 use std::thread::JoinHandle;
 
-use roundtable::domain::content::{AccountContent, NewToken};
 use roundtable::network::tls::ClientTls;
+use roundtable::protocol::content::{AccountContent, NewToken};
 use rustls::{ClientConnection, StreamOwned};
 use serde_json::{Value, json};
 use tungstenite::{Message, WebSocket};

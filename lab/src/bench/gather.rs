@@ -9,8 +9,8 @@ use super::figures::new_histogram;
 use super::links::Links;
 use super::speech::{Heard, put_joins};
 use super::watch::{Halt, PATIENCE, Watch};
-use roundtable::domain::Message;
-use roundtable::domain::content::{ErrorContent, Joined};
+use roundtable::protocol::content::Joined;
+use roundtable::protocol::{Envelope, Refusal};
 
 /// How many clients may join at the same time.
 const UNDERWAY_MAX: usize = 64;
@@ -129,10 +129,10 @@ impl Arrivals {
 
 /// The reason in an ERROR.
 pub(super) fn reason(body: &[u8]) -> String {
-    let content = Message::decode(body).ok().and_then(|msg| msg.content.parse().ok());
+    let content = Envelope::decode(body).ok().and_then(|msg| msg.content.parse().ok());
     content.map_or_else(
         || String::from_utf8_lossy(body).into(),
-        |content: ErrorContent| format!("{} ({})", content.reason, content.code),
+        |content: Refusal| format!("{} ({})", content.reason, content.code),
     )
 }
 
@@ -193,7 +193,7 @@ pub(super) fn read(seat: &Seat, history: u32, watch: &mut Watch) -> Result<Past,
         links.wait(PATIENCE, |_, _, heard| match heard {
             Heard::Delivery { sender, number } => seen.push((sender, number)),
             Heard::Entered(body) => {
-                let content = Message::decode(body).ok().and_then(|msg| msg.content.parse().ok());
+                let content = Envelope::decode(body).ok().and_then(|msg| msg.content.parse().ok());
                 announced = content.map(|joined: Joined| joined.history as usize);
             }
             Heard::Refused(body) => failure = Some(reason(body)),

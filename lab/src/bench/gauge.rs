@@ -14,8 +14,8 @@ use rustix::param::clock_ticks_per_second;
 use rustix::time::{ClockId, clock_gettime};
 
 use roundtable::client::fetch_status_of_room;
-use roundtable::domain::content::ClusterStatus;
 use roundtable::error::StartError;
+use roundtable::protocol::content::ClusterStatus;
 use roundtable::system::open_files;
 use roundtable::system::threads::Threads;
 

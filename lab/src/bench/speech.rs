@@ -10,9 +10,10 @@
 //! since names and positions never contain one. The `~` is mostly at the same offset as last time. All numbers are hexadecimal with a fixed
 //! length, so a message is a template in which two fields change.
 
-use roundtable::domain::content::ClientJoin;
-use roundtable::domain::{Message, MessageType, Secret};
+use roundtable::domain::Secret;
 use roundtable::network::framing::Framing;
+use roundtable::protocol::Envelope;
+use roundtable::protocol::content::ClientJoin;
 
 /// The length of the prefix of a frame, in bytes.
 pub(super) const PREFIX_BYTES: usize = 4;
@@ -36,7 +37,7 @@ const ENTER: &[u8] = b"enter";
 /// Appends CLIENT_JOIN for `user`, and JOIN_ROOM for `room` with this `history`, to `out`.
 pub(super) fn put_joins(user: &str, room: &str, history: u32, out: &mut Vec<u8>) {
     let secret = Some(Secret::named(user));
-    let hello = Message::new(MessageType::ClientJoin, user)
+    let hello = Envelope::typed("CLIENT_JOIN", user)
         .with_id("hello")
         .with_content(&ClientJoin { secret, ..ClientJoin::default() });
     put(&hello.serialize(), out);
@@ -224,8 +225,7 @@ pub(super) fn unhex(digits: &[u8]) -> Option<u32> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use roundtable::domain::Content;
-    use roundtable::domain::content::Position;
+    use roundtable::protocol::content::Position;
 
     fn bodies(mut bytes: &[u8]) -> Vec<&[u8]> {
         let mut bodies = Vec::new();
@@ -243,31 +243,27 @@ mod tests {
         put_joins("b1", "bench", 0, &mut said);
         Template::new("bench", 0x2b, 40).put(0x1f, 0x1f, &mut said);
         put_heartbeat(&mut said);
-        let msgs: Vec<Message> =
-            bodies(&said).into_iter().map(|body| Message::decode(body).unwrap()).collect();
-        assert_eq!(msgs[0].message_type, MessageType::ClientJoin);
+        let msgs: Vec<Envelope> =
+            bodies(&said).into_iter().map(|body| Envelope::decode(body).unwrap()).collect();
+        assert_eq!(msgs[0].type_name(), "CLIENT_JOIN");
         assert_eq!(
             msgs[0].content.parse::<ClientJoin>().unwrap().secret,
             Some(Secret::named("b1"))
         );
-        assert_eq!(
-            (msgs[1].message_type, msgs[1].room_id.as_str()),
-            (MessageType::JoinRoom, "bench")
-        );
-        assert_eq!(
-            (msgs[2].message_type, msgs[2].message_id.as_str()),
-            (MessageType::Chat, "0000001f")
-        );
+        assert_eq!((msgs[1].type_name(), msgs[1].room_id.as_str()), ("JOIN_ROOM", "bench"));
+        assert_eq!((msgs[2].type_name(), msgs[2].message_id.as_str()), ("CHAT", "0000001f"));
         assert_eq!(msgs[2].content.text(), ("~002b0000001fxxxxxxxxxxxxxxxxxxxxxxxxxxx"));
-        assert_eq!(msgs[3].message_type, MessageType::Heartbeat);
+        assert_eq!(msgs[3].type_name(), "HEARTBEAT");
     }
 
     #[test]
     fn a_delivery_is_heard_whatever_stands_around_it() {
         let mut ear = Ear::default();
         for before in ["", "1", "", "12345"] {
-            let mut msg = Message::new(MessageType::Chat, "alice").in_room("bench").with_id(before);
-            msg.content = Content::Text("~00ff0000000axxx".into());
+            let mut msg = Envelope::typed("CHAT", "alice")
+                .in_room("bench")
+                .with_id(before)
+                .with_content("~00ff0000000axxx");
             msg.timestamp = Some(1);
             msg.position = Some(Position::Sequence(17));
             let body = msg.serialize();
@@ -282,13 +278,10 @@ mod tests {
     #[test]
     fn answers_are_told_apart() {
         let mut ear = Ear::default();
-        let ack =
-            |id: &str| Message::new(MessageType::Ack, "n1").with_id(id).serialize().into_bytes();
-        let error =
-            Message::new(MessageType::Error, "n1").with_id("enter").serialize().into_bytes();
-        let others =
-            Message::new(MessageType::JoinRoom, "bob").in_room("bench").serialize().into_bytes();
-        let asked = Message::new(MessageType::Heartbeat, "n1").serialize().into_bytes();
+        let ack = |id: &str| Envelope::typed("ACK", "n1").with_id(id).serialize().into_bytes();
+        let error = Envelope::typed("ERROR", "n1").with_id("enter").serialize().into_bytes();
+        let others = Envelope::typed("JOIN_ROOM", "bob").in_room("bench").serialize().into_bytes();
+        let asked = Envelope::typed("HEARTBEAT", "n1").serialize().into_bytes();
         for _ in 0..2 {
             assert_eq!(ear.hear(&ack("0000002a")), Heard::Ack(42));
             assert_eq!(ear.hear(&ack("hello")), Heard::Other);

@@ -14,9 +14,9 @@ use std::path::PathBuf;
 use std::thread::JoinHandle;
 use std::time::Duration;
 
-use roundtable::domain::content::{AccountContent, NewLogin, NewToken, Role};
 use roundtable::domain::ids::Name;
 use roundtable::network::tls::{Authority, ClientTls, Trust};
+use roundtable::protocol::content::{AccountContent, NewLogin, NewToken, Role};
 use roundtable::server::replicated_log::login::password::{HashMemory, Random, verifier_of};
 use serde_json::{Value, json};
 
@@ -225,7 +225,7 @@ pub(super) fn create_accounts<'a>(
     let verifier = verifier_of("not a secret", &Random::default(), &mut HashMemory::default());
     let mut links = Links::speaking(Dialect::Json, Some(tls))?;
     let names: Vec<Name> = users.filter_map(|user| user.parse().ok()).collect();
-    let login = NewLogin::Verifier(verifier);
+    let login = NewLogin::Verifier(verifier.into());
     let accounts = names.iter().cloned().map(|name| AccountContent::Add {
         name,
         role: Role::Member,

@@ -248,7 +248,7 @@ impl Record {
         match event {
             ClientEvent::Delivered(delivery) => {
                 *self.shown.entry(delivery.message_id).or_default() += 1;
-                if let Ok(micros) = delivery.text.parse() {
+                if let Ok(micros) = delivery.text.source().parse() {
                     let said = Duration::from_micros(micros);
                     self.notes.deliveries.push((now - epoch).saturating_sub(said));
                 }

@@ -3,7 +3,7 @@
 use std::cmp::{Ordering, Reverse};
 use std::collections::BinaryHeap;
 
-use roundtable::domain::Frame;
+use roundtable::protocol::Frame;
 use roundtable::storage::LogIndex;
 
 /// Virtual time, or a span of it, in microseconds since the simulation began.

@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 
 use super::agenda::Micros;
-use roundtable::domain::content::{HistoryPage, Joined, Position};
-use roundtable::domain::{Index, Kind, Message, MessageType};
+use roundtable::domain::Index;
+use roundtable::protocol::content::{HistoryPage, Joined, Position};
+use roundtable::protocol::{Envelope, Message};
 
 /// The room of the drafts.
 pub(super) const ROOM: &str = "drafts";
@@ -48,7 +49,7 @@ pub(super) enum Answer {
 /// An EDIT or a REACT without an answer.
 #[derive(Debug)]
 pub(super) struct Unanswered {
-    pub(super) request: Message,
+    pub(super) request: Envelope,
     /// The id of its draft, and its number among the requests of that one.
     pub(super) of: (String, usize),
 }
@@ -149,8 +150,8 @@ impl Screen {
     }
 
     /// Shows `msg`, and notes in `drafts` what it reveals. The error says why no correct server sends it.
-    pub(super) fn receive(&mut self, msg: &Message, drafts: &mut Drafts) -> Result<(), String> {
-        if msg.message_type == MessageType::Ack {
+    pub(super) fn receive(&mut self, msg: &Envelope, drafts: &mut Drafts) -> Result<(), String> {
+        if msg.type_name() == "ACK" {
             if let Ok(joined) = msg.content.parse::<Joined>() {
                 self.due = Some(joined.history);
                 self.starts = self.starts.max(joined.starts.map_or(0, |starts| starts.after));
@@ -158,15 +159,15 @@ impl Screen {
             return Ok(());
         }
         let index = msg.seq.unwrap_or_default();
-        if msg.kind() == Kind::Update {
+        if msg.type_name() == "UPDATE" {
             return self.update(index, msg, drafts);
         }
-        if msg.message_type == MessageType::Chat {
+        if msg.type_name() == "CHAT" {
             let version = serve(msg, msg.content.text(), self.joins_at, drafts)?;
             let details = self.early.take().filter(|(of, _)| *of == index).unwrap_or_default().1;
             self.shown.insert(index, Shown { id: msg.message_id.clone(), version, details });
             self.first.get_or_insert(index);
-        } else if msg.message_type == MessageType::Delete {
+        } else if msg.type_name() == "DELETE" {
             self.shown.retain(|_, shown| shown.id != msg.message_id);
         } else {
             return Ok(());
@@ -175,7 +176,7 @@ impl Screen {
         Ok(())
     }
 
-    fn update(&mut self, index: Index, msg: &Message, drafts: &mut Drafts) -> Result<(), String> {
+    fn update(&mut self, index: Index, msg: &Envelope, drafts: &mut Drafts) -> Result<(), String> {
         let Update { text, cause, details } = msg.content.parse().map_err(|it| it.to_string())?;
         let version = text.map(|text| serve(msg, &text, self.joins_at, drafts)).transpose()?;
         if let (Some(cause), Some(Position::Sequence(at))) = (cause, &msg.position) {
@@ -194,7 +195,7 @@ impl Screen {
 
 /// Notes the texts in `answer`, a page that was requested at the time `asked`.
 pub(super) fn read_page(
-    answer: &Message,
+    answer: &Envelope,
     asked: Micros,
     drafts: &mut Drafts,
 ) -> Result<(), String> {
@@ -203,7 +204,12 @@ pub(super) fn read_page(
 }
 
 /// Notes that `text` was sent as that of `msg`, for a request of the time `asked`. Returns its version.
-fn serve(msg: &Message, text: &str, asked: Micros, drafts: &mut Drafts) -> Result<usize, String> {
+fn serve<C>(
+    msg: &Message<C>,
+    text: &str,
+    asked: Micros,
+    drafts: &mut Drafts,
+) -> Result<usize, String> {
     let named = named_by(text).filter(|(id, _)| *id == msg.message_id);
     let known = named.and_then(|(id, version)| Some((drafts.get_mut(id)?, version)));
     let known = known.filter(|(draft, version)| *version <= draft.edits().count());

@@ -161,7 +161,7 @@ impl HistoryAnswer {
             }
             ClientEvent::Delivered(shown) if self.left > 0 => {
                 self.left -= 1;
-                let (room, last) = (shown.room.clone(), shown.text.clone());
+                let (room, last) = (shown.room.clone(), shown.text.source().to_string());
                 Some(self.end_answer().map(|asked| Act::ReadUpTo { room, asked, last }))
             }
             _ => None,

@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use super::agenda::{Host, Micros};
 use crate::testkit::links::Cuts;
-use roundtable::domain::Frame;
 use roundtable::network::ConnId;
+use roundtable::protocol::Frame;
 
 /// A packet on a connection.
 #[derive(Clone, Debug)]

@@ -6,9 +6,10 @@ use std::net::SocketAddr;
 
 use super::agenda::{Event, Micros};
 use crate::testkit::disk::Disk;
-use roundtable::domain::{Address, ClusterId, Frame, Message, NodeId, Term};
+use roundtable::domain::{Address, ClusterId, NodeId, Term};
 use roundtable::network::ConnId;
 use roundtable::network::transport::{Network, Transport};
+use roundtable::protocol::{Envelope, Frame, Message, PeerMessage};
 use roundtable::server::ServerNode;
 use roundtable::server::replicated_log::SnapshotCounts;
 use roundtable::trace::Tracer;
@@ -87,13 +88,13 @@ impl Wires {
 }
 
 impl Transport for Wires {
-    fn send_to_node(&self, node_id: &NodeId, msg: &Message) {
+    fn send_to_node(&self, node_id: &NodeId, msg: &Message<PeerMessage>) {
         self.send_frame_to_node(node_id, &msg.to_frame());
     }
     fn send_frame_to_node(&self, node_id: &NodeId, frame: &Frame) {
         self.push(Effect::ToNode(node_id.clone(), frame.clone()));
     }
-    fn broadcast_to_all(&self, msg: &Message) {
+    fn broadcast_to_all(&self, msg: &Message<PeerMessage>) {
         self.push(Effect::ToAll(msg.to_frame()));
     }
 }
@@ -121,7 +122,7 @@ impl Network for Wires {
     fn dial(&self, address: &str) {
         self.push(Effect::Dial(address.into()));
     }
-    fn send_udp(&self, msg: &Message, to: Option<SocketAddr>) {
+    fn send_udp(&self, msg: &Envelope, to: Option<SocketAddr>) {
         self.push(Effect::Udp(msg.to_frame(), to));
     }
 }

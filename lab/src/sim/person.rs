@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use super::agenda::{Host, Micros};
 use super::drafts::{Screen, Unanswered};
 use super::history::{HistoryAnswer, SessionHistory};
-use roundtable::client::Password;
 use roundtable::client::keeper::Backoff;
 use roundtable::client::session::Session;
 use roundtable::domain::Secret;
+use roundtable::domain::SecretText;
 
 /// The user's wish for a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -121,7 +121,7 @@ impl Person {
         self.sessions += 1;
         let id = format!("{}s{}", self.user, self.sessions);
         self.session = Session::new(Secret::named(&id), &self.user);
-        self.session.set_password(self.token.clone().map(Password::new));
+        self.session.set_password(self.token.clone().map(SecretText::new));
         self.session.addresses().learn(self.addresses.iter().map(String::as_str));
         self.backoff = Backoff::new(self.rng.u64(..));
         self.rooms.clear();

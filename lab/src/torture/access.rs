@@ -6,10 +6,11 @@ use std::time::Duration;
 use crate::local_cluster::LocalCluster;
 use crate::sim::checker::Violation;
 use crate::sim::history::{Act, History};
-use roundtable::client::{ClientSettings, Password};
-use roundtable::domain::content::{AccountContent, NewLogin, Role};
+use roundtable::client::ClientSettings;
+use roundtable::domain::SecretText;
 use roundtable::error::StartError;
 use roundtable::network::tls::{Authority, ClientTls, Trust};
+use roundtable::protocol::content::{AccountContent, NewLogin, Role};
 use roundtable::server::Design;
 use roundtable::server::replicated_log::login::password::{HashMemory, Random, verifier_of};
 
@@ -39,11 +40,11 @@ pub(super) fn admit(
     let tls = |key| ClientTls::new(Trust::Cluster(Authority::new(key)?.fingerprint()));
     settings.tls = cluster.key().map(tls).transpose().map_err(|error| failed(error.to_string()))?;
     if design == Design::Ring {
-        settings.password = cluster.key().map(|key| Password::new(key.shared_password()));
+        settings.password = cluster.key().map(|key| SecretText::new(key.shared_password()));
         return Ok(settings);
     }
-    settings.password = Some(Password::new(PASSWORD));
-    let login = NewLogin::Verifier(VERIFIER.clone());
+    settings.password = Some(SecretText::new(PASSWORD));
+    let login = NewLogin::Verifier(VERIFIER.clone().into());
     let name = user.parse().map_err(|_| failed("this is not a name".into()))?;
     let add = AccountContent::Add { name, role: Role::Member, login };
     let mut why = String::new();

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use crate::local_cluster::{LocalCluster, ServerProcess};
 use roundtable::domain::NodeId;
-use roundtable::domain::content::{ClusterStatus, RoomStatus};
+use roundtable::protocol::content::{ClusterStatus, RoomStatus};
 
 /// How many messages a replica may lack while users send messages, since a few are always in flight.
 const LEVEL: u64 = 200;
@@ -166,7 +166,7 @@ fn unequal_room(room_id: &str, statuses: &[ClusterStatus]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use roundtable::domain::content::{HeldBack, OrderStatus, StorageStatus};
+    use roundtable::protocol::content::{HeldBack, OrderStatus, StorageStatus};
 
     const ROOM: &str = "lobby";
 

@@ -7,8 +7,8 @@ use std::io::{self, ErrorKind, Read};
 use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 
-use roundtable::domain::content::Hello;
-use roundtable::domain::{Message, MessageType};
+use roundtable::protocol::Envelope;
+use roundtable::protocol::content::Hello;
 
 /// The longest first frame that may be a HELLO, in bytes.
 const HELLO_BYTES_MAX: u32 = 1 << 20;
@@ -37,13 +37,13 @@ pub(super) fn read_first(
     let start = bytes.len();
     bytes.resize(start + length as usize, 0);
     stream.read_exact(&mut bytes[start..])?;
-    let index = Message::decode(&bytes[start..]).ok().as_ref().and_then(dialler);
+    let index = Envelope::decode(&bytes[start..]).ok().as_ref().and_then(dialler);
     Ok((bytes, index))
 }
 
 /// The index of the server that sent the HELLO `msg`: 0 for `n1`.
-fn dialler(msg: &Message) -> Option<usize> {
-    if msg.message_type != MessageType::Hello {
+fn dialler(msg: &Envelope) -> Option<usize> {
+    if msg.type_name() != "HELLO" {
         return None;
     }
     let hello: Hello = msg.content.parse().ok()?;

@@ -263,7 +263,11 @@ impl Record {
             ClientEvent::Delivered(delivery) => {
                 self.shown += 1;
                 self.newest_ms = self.newest_ms.max(delivery.timestamp.unwrap_or(0));
-                Act::Shown { room: delivery.room, text: delivery.text, sender: delivery.sender }
+                Act::Shown {
+                    room: delivery.room,
+                    text: delivery.text.source().into(),
+                    sender: delivery.sender,
+                }
             }
             ClientEvent::Acked { message_id } => match self.texts.remove(&message_id) {
                 Some(text) => Act::Acked { text },

@@ -64,7 +64,7 @@ fn dead_links_of_each_kind_are_found() {
     let count = |text| faults(&Page::new("docs/internals/ring.md", text)).len();
     for alive in [
         "[a](../use/rooms.md) [b](raft.md#idea) [c](#idea) [d](../../src) [e](https://example.org)",
-        "[`Room::host`](../../src/domain/room.rs) [`room`](../../src/domain/room.rs)",
+        "[`Room::host`](../../src/server/core/room.rs) [`room`](../../src/server/core/room.rs)",
         "`[a](in code)` [default: none]",
     ] {
         assert_eq!(count(alive), 0, "{alive}");
@@ -75,11 +75,11 @@ fn dead_links_of_each_kind_are_found() {
         "[a](raft.md#none)",
         "[a](#none)",
         "[a](../../../docs)",
-        "[`Room`](crate::domain::Room)",
+        "[`Room`](crate::server::core::room::Room)",
         "[`Room`]",
         "| a |\n|---|\n| [b](none.md) |",
-        "[a](../../src/domain/room.rs#L12)",
-        "[`Room::none`](../../src/domain/room.rs)",
+        "[a](../../src/server/core/room.rs#L12)",
+        "[`Room::none`](../../src/server/core/room.rs)",
     ] {
         assert_eq!(count(dead), 1, "{dead}");
     }

@@ -7,7 +7,6 @@ use crate::support::cluster::Cluster;
 use crate::support::history::{MemberLog, Step, complaints};
 use crate::support::wire::{Framing, RawClient};
 use crate::support::{program, wait_until};
-use roundtable::domain::MessageType;
 use roundtable_lab::sim::checker::Order;
 
 /// How many messages a client may write ahead of those that it has received, so that messages depend on each other.
@@ -81,17 +80,17 @@ fn raw_clients_get_each_ack_after_their_own_delivery() {
             // The client reads one message for each that it writes, so that the next one depends on it.
             while shown + acked < 4 * MESSAGES && (n + 1 == MESSAGES || shown <= n) {
                 let msg = member.expect("a CHAT or an ACK");
-                match msg.message_type {
-                    MessageType::Chat => {
+                match msg.type_name() {
+                    "CHAT" => {
                         shown += 1;
                         steps.push(Step::Shown(msg.message_id));
                     }
-                    MessageType::Ack => {
+                    "ACK" => {
                         acked += 1;
                         assert!(msg.position.is_some(), "an ACK tells the position");
                         steps.push(Step::Acked(msg.message_id));
                     }
-                    MessageType::JoinRoom => {}
+                    "JOIN_ROOM" => {}
                     _ => panic!("{}", msg.serialize()),
                 }
             }
@@ -165,25 +164,25 @@ fn members_on_all_servers_are_one_room_and_hear_of_each_other() {
     cluster.wait_members("den", &["ann", "bob"]);
 
     let notice = ann.expect("the notice that bob came");
-    assert_eq!((notice.message_type, notice.sender_id.as_str()), (MessageType::JoinRoom, "bob"));
+    assert_eq!((notice.type_name(), notice.sender_id.as_str()), ("JOIN_ROOM", "bob"));
     assert_eq!((notice.room_id.as_str(), notice.position), ("den", None));
 
     let mut eve = RawClient::join(cluster.address(2), "eve");
     assert_eq!(eve.join_room("den", 0).members, 3);
     for client in [&mut ann, &mut bob] {
         let came = client.expect("the notice that eve came");
-        assert_eq!((came.message_type, came.sender_id.as_str()), (MessageType::JoinRoom, "eve"));
+        assert_eq!((came.type_name(), came.sender_id.as_str()), ("JOIN_ROOM", "eve"));
     }
-    eve.send(&eve.message(MessageType::LeaveRoom, "bye").in_room("den"));
+    eve.send(&eve.message("LEAVE_ROOM", "bye").in_room("den"));
     eve.wait_ack("bye");
-    bob.send(&bob.message(MessageType::ClientLeave, "gone"));
+    bob.send(&bob.message("CLIENT_LEAVE", "gone"));
     bob.wait_for("the ACK of CLIENT_LEAVE", |msg| msg.message_id == "gone");
     bob.expect_closed();
     // The notifications come from two servers, in either order.
     let left = [ann.expect("the notice that one left"), ann.expect("that the other one left, too")];
-    let mut names: Vec<_> = left.iter().map(|m| (m.message_type, m.sender_id.as_str())).collect();
+    let mut names: Vec<_> = left.iter().map(|m| (m.type_name(), m.sender_id.as_str())).collect();
     names.sort_unstable();
-    assert_eq!(names, [(MessageType::LeaveRoom, "bob"), (MessageType::LeaveRoom, "eve")]);
+    assert_eq!(names, [("LEAVE_ROOM", "bob"), ("LEAVE_ROOM", "eve")]);
     cluster.wait_members("den", &["ann"]);
     assert_eq!(ann.chat_acked("den", "alone", "anyone?").room_id, "den");
     assert_eq!(eve.next(std::time::Duration::from_millis(100)).ok(), None, "eve has left");
@@ -209,7 +208,7 @@ fn a_client_says_how_much_of_the_past_it_wants() {
         }
     }
     let mut reader = RawClient::join(cluster.address(1), "silent");
-    reader.send(&reader.message(MessageType::JoinRoom, "join").in_room("lobby"));
+    reader.send(&reader.message("JOIN_ROOM", "join").in_room("lobby"));
     assert_eq!(reader.texts(50), last(50), "50 when left out");
     reader.expect_no_chat();
 }
@@ -258,7 +257,7 @@ fn a_repeated_message_is_acknowledged_again_and_shown_once_through_another_serve
     moved.chat_acked("lobby", "m2", "twice");
     assert_eq!(reader.texts(2), ["once", "twice"]);
     reader.expect_no_chat();
-    assert_eq!(writer.wait_for("the end", |m| m.message_type == MessageType::Error).message_id, "");
+    assert_eq!(writer.wait_for("the end", |m| m.type_name() == "ERROR").message_id, "");
 
     let mut late = RawClient::join(cluster.address(0), "late");
     late.join_room("lobby", 50);

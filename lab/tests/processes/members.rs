@@ -7,7 +7,7 @@ use crate::support::cluster::{Cluster, Server, free_address};
 use crate::support::faults::PAUSE;
 use crate::support::talk::{Talk, assert_nothing_lost};
 use crate::support::{QUIET, ROOM, program, wait_until};
-use roundtable::domain::content::{MemberList, MemberRole};
+use roundtable::protocol::content::{MemberList, MemberRole};
 
 const FLAGS: [&str; 6] = ["--design", "raft", "--server-timeout-ms", "800", "--rooms", ROOM];
 

@@ -12,7 +12,7 @@ use crate::support::talk::{Talk, assert_nothing_lost};
 use crate::support::wire::server_in;
 use crate::support::{ROOM, wait_until};
 use roundtable::domain::NodeId;
-use roundtable::domain::content::Liveness;
+use roundtable::protocol::content::Liveness;
 
 const COUNT: usize = 3;
 

@@ -13,7 +13,7 @@ use crate::support::faults::{PAUSE, kill_the_leader, rounds};
 use crate::support::proxy::{Fronts, Healing, start_cluster};
 use crate::support::talk::{Talk, assert_nothing_lost};
 use crate::support::{QUIET, ROOM, wait_until};
-use roundtable::domain::content::StorageStatus;
+use roundtable::protocol::content::StorageStatus;
 use serde_json::Value;
 
 const FLAGS: [&str; 6] = ["--design", "raft", "--server-timeout-ms", "800", "--rooms", ROOM];

@@ -15,8 +15,8 @@ use crate::support::proxy::{Fronts, Healing, start_cluster};
 use crate::support::talk::{Talk, assert_nothing_lost};
 use crate::support::wire::{Framing, RawClient};
 use crate::support::{DEADLINE, QUIET, ROOM, wait_until};
-use roundtable::domain::content::ErrorContent;
-use roundtable::domain::{Message, MessageType};
+
+use roundtable::protocol::{Envelope, Refusal};
 
 const FLAGS: [&str; 6] = ["--design", "sequencer", "--server-timeout-ms", "800", "--rooms", ROOM];
 
@@ -113,8 +113,12 @@ fn a_cluster_that_is_not_complete_says_who_is_missing() {
     // A client gets an error after it has waited long enough.
     let mut client = RawClient::connect(server.address, Framing::Lines);
     let answer = client.say_join("ann", "ann");
-    let error: ErrorContent = answer.content.parse().unwrap();
-    assert!(error.code == "NOT_READY" && error.reason.contains(missing), "{}", error.reason);
+    let error: Refusal = answer.content.parse().unwrap();
+    assert!(
+        error.code.as_str() == "NOT_READY" && error.reason.contains(missing),
+        "{}",
+        error.reason
+    );
 }
 
 #[test]
@@ -204,7 +208,7 @@ fn lost_with_the_leader(ack: &str) -> (usize, usize, usize) {
     let mut write = |number: usize, limit: Duration| {
         let id = format!("m{number}");
         writer.chat(ROOM, &id, &id);
-        let is_ack = |msg: &Message| msg.message_type == MessageType::Ack && msg.message_id == id;
+        let is_ack = |msg: &Envelope| msg.type_name() == "ACK" && msg.message_id == id;
         let deadline = Instant::now() + limit;
         while Instant::now() < deadline {
             match writer.next(deadline.saturating_duration_since(Instant::now())) {

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use crate::support::cluster::{Cluster, Server};
 use crate::support::talk::{Talk, assert_nothing_lost};
 use crate::support::{ROOM, wait_until};
-use roundtable::domain::content::RoomStatus;
+use roundtable::protocol::content::RoomStatus;
 
 /// The pause between two messages of a user.
 const PAUSE: Duration = Duration::from_millis(10);

@@ -209,7 +209,7 @@ impl Record {
         match event {
             ClientEvent::Delivered(delivery) => {
                 self.shown += 1;
-                self.steps.push(Step::Shown(delivery.text));
+                self.steps.push(Step::Shown(delivery.text.source().into()));
             }
             ClientEvent::Acked { message_id } => {
                 self.acked_at.push(Instant::now());

@@ -10,10 +10,10 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use super::prose::{Lookup, escaped, html_of};
 use super::{ArchivedMessage, Contents, Index, Zip, entry};
 use crate::cli::render::local;
-use crate::domain::content::import::Readers;
-use crate::domain::content::quotation::FORWARDED;
 use crate::domain::formatting::unformatted;
 use crate::domain::mentions::exact;
+use crate::protocol::content::import::Readers;
+use crate::protocol::content::quotation::FORWARDED;
 use crate::server::chat_state::quotations::DEPTH_MAX;
 
 /// A page ends after this many bytes.

@@ -10,7 +10,7 @@ use super::{ConnectArgs, Format};
 use crate::cli::warn;
 use crate::config;
 use crate::config::options::{bytes, choice, millis, number};
-use crate::domain::content::mail::Email;
+use crate::domain::email::Email;
 use crate::domain::ids::{LOBBY, Name, NameFault};
 use crate::domain::input::{name, yes_or_no};
 

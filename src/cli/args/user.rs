@@ -10,10 +10,10 @@ use crate::cli::consequences::Consent;
 use crate::cli::user::naming;
 use crate::cli::warn;
 use crate::config::options::{Keyword, choice};
-use crate::domain::content::Role;
-use crate::domain::content::mail::Email;
+use crate::domain::email::Email;
 use crate::domain::ids::Name;
 use crate::domain::input::{duration, has_unit_m, keyword, name};
+use crate::protocol::content::Role;
 
 /// The options of `roundtable user`.
 #[derive(Args, Clone, Debug)]

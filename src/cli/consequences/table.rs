@@ -8,9 +8,9 @@ use crate::cli::args::{
 };
 use crate::cli::connect::Servers;
 use crate::cli::names::find_account;
-use crate::domain::content::plan::Intent;
 use crate::domain::ids::Name;
 use crate::error::StartError;
+use crate::protocol::content::plan::Intent;
 use crate::server::chat_state::sites::directory::Class;
 
 /// What a command has to show before it runs. `None` if it never needs a plan.

@@ -6,9 +6,9 @@ use std::net::{SocketAddr, ToSocketAddrs};
 use crate::client::explain::NamedFinding;
 use crate::client::explain::address::{self, Met};
 use crate::client::fetch_status;
-use crate::domain::content::ClusterStatus;
 use crate::network::health_check::connect;
 use crate::network::tls::ClientTls;
+use crate::protocol::content::ClusterStatus;
 
 /// The most IP addresses of a name that are tried. Each may take some seconds.
 const TRIES_MAX: usize = 8;

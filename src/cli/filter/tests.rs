@@ -8,7 +8,6 @@ use super::*;
 use crate::cli::args::Command;
 use crate::client::ClientSettings;
 use crate::client::test_server::{FakeCluster, FakeServer};
-use crate::domain::Kind;
 
 fn options() -> ClientOptions {
     let words = "roundtable client --name alice --wait-ms 20000 --frame-bytes-max 4096";
@@ -130,7 +129,7 @@ fn what_is_not_acknowledged_in_time_is_named() {
 fn a_refused_message_is_told_and_fails_and_the_others_go_on() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
-    cluster.refuse_once(Kind::Chat, "INVALID_FIELD", false);
+    cluster.refuse_once("CHAT", "INVALID_FIELD", false);
     let (output, notes, outcome) = filter(&server, options(), "bad\ngood\n");
     assert_eq!((output.as_str(), outcome), ("[lobby] alice: good\n", Outcome::Failed));
     assert!(notes.contains("INVALID_FIELD for a test (INVALID_FIELD)"), "{notes}");
@@ -140,7 +139,7 @@ fn a_refused_message_is_told_and_fails_and_the_others_go_on() {
 fn a_refused_room_ends_it() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
-    cluster.refuse_once(Kind::JoinRoom, "INVALID_NAME", false);
+    cluster.refuse_once("JOIN_ROOM", "INVALID_NAME", false);
     let (_, notes, outcome) = filter(&server, options(), "hello\n");
     assert_eq!(outcome, Outcome::Failed);
     assert!(notes.contains("INVALID_NAME for a test"), "{notes}");
@@ -206,7 +205,7 @@ fn lingering_is_no_failure() {
 fn a_session_that_ends_ends_the_filter_although_the_input_goes_on() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
-    cluster.refuse_once(Kind::JoinRoom, "SESSION_MOVED", false);
+    cluster.refuse_once("JOIN_ROOM", "SESSION_MOVED", false);
     let (_keep, silence) = bounded(0);
     let input = BufReader::new(Silence(silence));
     let (_, notes, outcome) = filter_of(&server, options(), (input, Unit::Line));

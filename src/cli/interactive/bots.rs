@@ -4,10 +4,10 @@ use super::TerminalClient;
 use super::later::first_word;
 use crate::cli::output::say;
 use crate::cli::render::plain;
-use crate::domain::content::bots::{BotCommand, CommandStep};
-use crate::domain::content::home::TeamChange;
 use crate::domain::ids::Name;
-use crate::domain::{Kind, Message};
+use crate::protocol::Request;
+use crate::protocol::content::bots::{BotCommand, CommandStep};
+use crate::protocol::content::home::TeamChange;
 
 impl TerminalClient {
     /// Sends `text` to the bot that has the command `name`. `None` if no bot has it.
@@ -15,9 +15,7 @@ impl TerminalClient {
         let may_exist = Name::is_valid(name) && self.window.lock().has_account_features();
         may_exist.then(|| self.home().ok())??.commands.get(name)?;
         let run = CommandStep::Run { name: name.into(), text: text.into() };
-        Some(self.here().and_then(|room| {
-            self.request(Message::of(Kind::Command, "").in_room(room).with_content(&run))
-        }))
+        Some(self.here().and_then(|room| self.request(Request::Command(run).in_room(room))))
     }
 
     pub(super) fn bot_commands(&self, argument: &str) -> Result<(), String> {
@@ -37,7 +35,7 @@ impl TerminalClient {
                     name: name.into(),
                     command: BotCommand { bot, hint: hint.into() },
                 };
-                self.reply_to(Message::of(Kind::Team, "").with_content(&change))?;
+                self.reply_to(Request::Team(change))?;
             }
             _ => {
                 return Err(

@@ -10,10 +10,10 @@ use crate::cli::output::say;
 use crate::cli::render::plain;
 use crate::cli::window::Window;
 use crate::client::status_query::{QueryError, connected};
-use crate::domain::content::{FileNumber, FilePath, SharedFile, Upload};
 use crate::domain::input::quantity::size_text;
-use crate::domain::{ChatText, Kind, Message};
 use crate::network::{TCPConnection, transfer};
+use crate::protocol::content::{FileNumber, FilePath, SharedFile, Upload};
+use crate::protocol::{Draft, Request};
 
 /// How long a command waits for the path of its file.
 const PATH_LIMIT: Duration = Duration::from_secs(15);
@@ -32,7 +32,7 @@ impl TerminalClient {
         let (name, size) = (name.to_string_lossy().into_owned(), found.len());
         let mut file = File::open(&path).map_err(unreadable)?;
         let upload = Upload { name: name.clone(), size, ..Upload::default() };
-        let reserved = self.path_for(Message::of(Kind::Upload, "").with_content(&upload))?;
+        let reserved = self.path_for(Request::Upload(upload))?;
         say!("* uploading {}…", size_text(size));
         let stored = self.at_any_server(|conn, host| {
             file.rewind()?;
@@ -40,12 +40,10 @@ impl TerminalClient {
             transfer::answer(conn, STORE_LIMIT).map(drop)
         });
         if let Err(error) = stored {
-            let cancel = Message::of(Kind::CancelUpload, "");
-            let _ = self.client.request(cancel.with_content(&FileNumber { file: reserved.file }));
+            let _ = self.request(Request::CancelUpload(FileNumber { file: reserved.file }));
             return Err(format!("not uploaded: {error}"));
         }
-        let tags = &format!("+roundtable/files={}", reserved.file);
-        self.send(&ChatText { tags, text: &name, ..ChatText::default() }.to_string(), &room)
+        self.send(Draft::words(&name).with_files(&[reserved.file]).post().source(), &room)
     }
 
     /// `/download #3 FOLDER`: saves the files of a message.
@@ -66,8 +64,7 @@ impl TerminalClient {
     fn save(&self, shared: &SharedFile, folder: &Path) -> Result<PathBuf, String> {
         let failed = |error| format!("not saved in {}: {error}", folder.display());
         let mut part = tempfile::NamedTempFile::new_in(folder).map_err(failed)?;
-        let asked = Message::of(Kind::Download, "");
-        let asked = asked.with_content(&FileNumber { file: shared.file });
+        let asked = Request::Download(FileNumber { file: shared.file });
         let mut path = self.path_for(asked.clone())?.path;
         let mut is_repeat = false;
         self.at_any_server(|conn, host| {
@@ -91,7 +88,7 @@ impl TerminalClient {
     }
 
     /// The answer to an UPLOAD or a DOWNLOAD.
-    fn path_for(&self, request: Message) -> Result<FilePath, String> {
+    fn path_for(&self, request: Request) -> Result<FilePath, String> {
         self.window.lock().awaited.path = None;
         self.request(request)?;
         let mut window = self.window.lock();

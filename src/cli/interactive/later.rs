@@ -3,25 +3,19 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use serde::de::DeserializeOwned;
-
 use super::{TerminalClient, now};
 use crate::cli::output::say;
 use crate::cli::render::{local, plain};
 use crate::cli::typed_line::text_only;
 use crate::cli::window::refusal;
-use crate::domain::content::home::{HomeAnswer, HomeRequest, TeamChange};
-use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
-use crate::domain::content::timer::{TimerList, TimerRequest};
 use crate::domain::input::{moment, name};
-use crate::domain::{ChatText, Kind, Message};
+use crate::protocol::content::home::{HomeAnswer, HomeRequest, TeamChange};
+use crate::protocol::content::resolve::{Prefer, Resolve, Resolved, Sought};
+use crate::protocol::content::timer::{TimerList, TimerRequest};
+use crate::protocol::{Draft, Event, FromEvent, Message, Request};
 
 /// Long enough for a failover.
 const ANSWER_LIMIT: Duration = Duration::from_secs(10);
-
-fn timer(content: &TimerRequest) -> Message {
-    Message::of(Kind::Timer, "").with_content(content)
-}
 
 fn shown(ms: u64) -> String {
     local(ms).strftime("%a %Y-%m-%d %H:%M %Z").to_string()
@@ -41,18 +35,24 @@ impl TerminalClient {
         moment::leading(words, &now(&self.client)).map_err(|fault| format!("{words:?} {fault}"))
     }
 
-    pub(super) fn reply_to(&self, request: Message) -> Result<Message, String> {
-        let reply =
-            self.client.exchange(request, ANSWER_LIMIT).map_err(|it| format!("not sent: {it}"))?;
+    pub(super) fn reply_to(
+        &self,
+        request: impl Into<Message<Request>>,
+    ) -> Result<Message<Event>, String> {
+        let reply = self
+            .client
+            .exchange(request.into(), ANSWER_LIMIT)
+            .map_err(|it| format!("not sent: {it}"))?;
         reply.ok_or("no server has answered yet; the request waits")?.map_err(refusal)
     }
 
-    fn answer_to<T: DeserializeOwned>(&self, request: Message) -> Result<T, String> {
-        self.reply_to(request)?.content.parse().map_err(|_| "the answer cannot be read".into())
+    fn answer_to<T: FromEvent>(&self, request: Request) -> Result<T, String> {
+        T::from_event(self.reply_to(request)?.content)
+            .ok_or_else(|| "the answer cannot be read".into())
     }
 
     pub(super) fn home(&self) -> Result<HomeAnswer, String> {
-        self.answer_to(Message::of(Kind::Home, "").with_content(&HomeRequest::default()))
+        self.answer_to(Request::Home(HomeRequest::default()))
     }
 
     /// Whether the last account with this name is known to have been removed.
@@ -80,7 +80,7 @@ impl TerminalClient {
             (random_hex::<4>()?, if word == "later" { self.here()? } else { String::new() });
         let what = self.purpose(&room);
         self.reply_to(
-            timer(&TimerRequest::set(id.clone(), at, text.into(), &room)).in_room(&room),
+            Request::Timer(TimerRequest::set(id.clone(), at, text.into(), &room)).in_room(&room),
         )?;
         self.window.lock().check_mentions(text, &room);
         say!(
@@ -101,7 +101,7 @@ impl TerminalClient {
                 Some(TimerRequest::Change { id, at: Some(at), text: None, repeat: None })
             }
             ("edit", _) => {
-                let TimerList { timers } = self.answer_to(timer(&TimerRequest::List))?;
+                let TimerList { timers } = self.answer_to(Request::Timer(TimerRequest::List))?;
                 let is_reminder =
                     timers.iter().any(|timer| timer.id == id && timer.room_id.is_empty());
                 let text = if is_reminder { rest.into() } else { text_only(rest, "sent later")? };
@@ -109,8 +109,8 @@ impl TerminalClient {
             }
             _ => return Err("use /timers, or with cancel ID, move ID TIME or edit ID TEXT".into()),
         };
-        change.as_ref().map(|it| self.reply_to(timer(it))).transpose()?;
-        let TimerList { timers } = self.answer_to(timer(&TimerRequest::List))?;
+        change.clone().map(|change| self.reply_to(Request::Timer(change))).transpose()?;
+        let TimerList { timers } = self.answer_to(Request::Timer(TimerRequest::List))?;
         if let Some(TimerRequest::Change { id, text: Some(text), .. }) = &change
             && let Some(edited) = timers.iter().find(|timer| timer.id == *id)
         {
@@ -161,7 +161,7 @@ impl TerminalClient {
             ("set", false) | ("remove", true) => {
                 let members = self.members_in(rest)?;
                 let change = TeamChange::Group { name: group.into(), members };
-                self.reply_to(Message::of(Kind::Team, "").with_content(&change))?;
+                self.reply_to(Request::Team(change))?;
             }
             _ => return Err("use /groups, /groups set GROUP NAME…, or /groups remove GROUP".into()),
         }
@@ -184,10 +184,7 @@ impl TerminalClient {
             );
         }
         let text = &format!("Join the call: {service}{}", random_hex::<16>()?);
-        self.send(
-            &ChatText { tags: "+roundtable/call", text, ..ChatText::default() }.to_string(),
-            &room,
-        )?;
+        self.send(Draft::words(text).calling().post().source(), &room)?;
         say!("* {}", plain(text));
         Ok(())
     }

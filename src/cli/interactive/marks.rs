@@ -5,9 +5,10 @@ use jiff::ZonedDateTime;
 use super::{TerminalClient, now};
 use crate::cli::command::Since;
 use crate::cli::window::Numbered;
-use crate::domain::content::home::{CardChange, Mark, Marking, Pin};
-use crate::domain::content::quiet::QuietHours;
-use crate::domain::{Kind, Message};
+use crate::protocol::Request;
+use crate::protocol::content::InboxRequest;
+use crate::protocol::content::home::{CardChange, Mark, Marking, Pin};
+use crate::protocol::content::quiet::QuietHours;
 
 impl TerminalClient {
     /// `/pin`, `/save`, `/follow`, their opposites, and `/unread`.
@@ -16,9 +17,9 @@ impl TerminalClient {
             return Err(format!("use /{word} #3"));
         };
         let remove = word.starts_with("un") && word != "unread";
-        let marked = |mark| Message::of(Kind::Mark, "").with_content(&Mark { mark, index, remove });
+        let marked = |mark| Request::Mark(Mark { mark, index, remove });
         let request = match word {
-            "pin" | "unpin" => Message::of(Kind::Pin, "").with_content(&Pin { index, remove }),
+            "pin" | "unpin" => Request::Pin(Pin { index, remove }),
             "save" | "unsave" => marked(Marking::Saved),
             "follow" | "unfollow" => marked(Marking::Followed),
             _ => marked(Marking::Unread),
@@ -31,12 +32,12 @@ impl TerminalClient {
 
     pub(super) fn favour(&self, remove: bool) -> Result<(), String> {
         let mark = Mark { mark: Marking::Favourite, index: 0, remove };
-        self.request(Message::of(Kind::Mark, "").in_room(self.here()?).with_content(&mark))
+        self.request(Request::Mark(mark).in_room(self.here()?))
     }
 
     pub(super) fn show_marked(&self, are_pins: bool) -> Result<(), String> {
         let room = if are_pins { self.here()? } else { String::new() };
-        self.request(Message::of(Kind::Marked, "").in_room(room))
+        self.request(Request::Marked(InboxRequest::default()).in_room(room))
     }
 
     /// `/doing` and `/quiet`.
@@ -46,7 +47,7 @@ impl TerminalClient {
             _ => quiet_time(argument, &now(&self.client))
                 .ok_or("use /quiet 2h, /quiet 22:00-07:00 Europe/Berlin, or /quiet off")?,
         };
-        self.request(Message::of(Kind::Profile, "").with_content(&change))
+        self.request(Request::Profile(change.into()))
     }
 }
 

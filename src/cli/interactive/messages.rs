@@ -4,10 +4,11 @@ use super::{SLOW, TerminalClient};
 use crate::cli::command::numbered;
 use crate::cli::typed_line::{as_typed, text_only};
 use crate::cli::window::Numbered;
-use crate::domain::content::{Edit, React, ThreadRequest};
 use crate::domain::emoji::as_reaction;
 use crate::domain::visible::visible_lines;
-use crate::domain::{ChatText, Kind, Message};
+use crate::protocol::content::controls::Revision;
+use crate::protocol::content::{React, ThreadRequest};
+use crate::protocol::{Draft, Request};
 
 impl TerminalClient {
     /// The message that `argument` begins with, or the last one, and the rest of `argument`.
@@ -38,9 +39,15 @@ impl TerminalClient {
             *self.begun.lock() = format!("/edit #{number} {}", as_typed(&visible_lines(&words)));
             return Ok(());
         }
-        let edit = Edit { index, text: text_only(text, "the new text of a message")? };
+        let edit = Revision {
+            index,
+            text: text_only(text, "the new text of a message")?,
+            panel: None,
+            remove_preview: false,
+            link_preview: None,
+        };
         self.window.lock().check_mentions(text, &room);
-        self.request(Message::of(Kind::Edit, "").in_room(room).with_content(&edit))
+        self.request(Request::Edit(edit).in_room(room))
     }
 
     pub(super) fn react(&self, word: &str, argument: &str) -> Result<(), String> {
@@ -55,7 +62,7 @@ impl TerminalClient {
             format!("{emoji:?} is no emoji; use /{word} 🎉, or /{word} #3 :tada:")
         })?;
         let react = React { index, emoji, remove: word == "unreact" };
-        self.request(Message::of(Kind::React, "").in_room(room).with_content(&react))
+        self.request(Request::React(react).in_room(room))
     }
 
     pub(super) fn reply(&self, word: &str, argument: &str) -> Result<(), String> {
@@ -64,9 +71,7 @@ impl TerminalClient {
             return Err(format!("no text given; use /{word} #3 TEXT"));
         }
         let text = &text_only(text, "a reply")?;
-        let also = if word == "also" { format!(";{}", ChatText::IN_ROOM) } else { String::new() };
-        let tags = &format!("+draft/reply={index}{also}");
-        self.send(&ChatText { tags, text, ..ChatText::default() }.to_string(), &room)
+        self.send(Draft::words(text).replying_to(index, word == "also").post().source(), &room)
     }
 
     pub(super) fn thread(&self, argument: &str) -> Result<(), String> {
@@ -74,6 +79,6 @@ impl TerminalClient {
             return Err("use /thread #3".into());
         };
         let asked = ThreadRequest { index, after: None };
-        self.request(Message::of(Kind::Thread, "").in_room(room).with_content(&asked))
+        self.request(Request::Thread(asked).in_room(room))
     }
 }

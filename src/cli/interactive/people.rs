@@ -5,10 +5,10 @@ use std::time::Duration;
 use super::TerminalClient;
 use crate::cli::command::user_and_rest;
 use crate::cli::window::Window;
-use crate::domain::content::{Create, Invite, Naming};
 use crate::domain::ids::Name;
 use crate::domain::input::name::{self, new_user};
-use crate::domain::{Kind, Message};
+use crate::protocol::Request;
+use crate::protocol::content::{Create, Invite, Naming};
 
 /// How long `/group` and `/private` wait for their room, to open it.
 const CREATE_LIMIT: Duration = Duration::from_secs(15);
@@ -54,13 +54,13 @@ impl TerminalClient {
         }
         let display_name = if text == "-delete" { "" } else { text }.into();
         let naming = Naming { user: None, display_name };
-        self.request(Message::of(Kind::Person, "").with_content(&naming))
+        self.request(Request::Person(naming))
     }
 
     pub(super) fn invite(&self, word: &str, argument: &str) -> Result<(), String> {
         let (user, "") = user_and_rest(argument)? else { return Err(format!("use /{word} NAME")) };
         let invite = Invite { user, remove: word == "uninvite" };
-        self.request(Message::of(Kind::Invite, "").in_room(self.here()?).with_content(&invite))
+        self.request(Request::Invite(invite).in_room(self.here()?))
     }
 
     /// `/group` and `/private`: makes the room, and opens it.
@@ -79,9 +79,9 @@ impl TerminalClient {
         if room.is_none() && members.len() < 2 {
             return Err("a group needs two others; use /group NAME NAME, or /msg NAME".into());
         }
-        let request = Message::of(Kind::Create, "").in_room(room.as_deref().unwrap_or(""));
+        let request = Request::Create(Create { members }).in_room(room.as_deref().unwrap_or(""));
         let create = || {
-            self.request(request.with_content(&Create { members }))?;
+            self.request(request)?;
             let mut window = self.window.lock();
             let waits = |window: &mut Window| window.awaited.created.is_none();
             self.changed.wait_while_for(&mut window, waits, CREATE_LIMIT);

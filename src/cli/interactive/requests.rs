@@ -2,7 +2,7 @@
 
 use super::TerminalClient;
 use crate::cli::window::Errand;
-use crate::domain::Message;
+use crate::protocol::{Message, Request};
 
 impl TerminalClient {
     /// Executes the command `word`. `None` if it is none of these.
@@ -63,7 +63,7 @@ impl TerminalClient {
         }
     }
 
-    pub(super) fn request(&self, request: Message) -> Result<(), String> {
-        self.client.request(request).map(drop).map_err(|error| format!("not sent: {error}"))
+    pub(super) fn request(&self, request: impl Into<Message<Request>>) -> Result<(), String> {
+        self.client.request(request.into()).map(drop).map_err(|error| format!("not sent: {error}"))
     }
 }

@@ -5,12 +5,12 @@ use std::time::Duration;
 use super::TerminalClient;
 use crate::cli::window::{Window, refusal};
 use crate::client::answer::Reply;
-use crate::domain::content::Invite;
-use crate::domain::content::membership::RoomChange;
-use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::Name;
 use crate::domain::input::name;
-use crate::domain::{Kind, Message};
+use crate::protocol::content::Invite;
+use crate::protocol::content::membership::RoomChange;
+use crate::protocol::content::resolve::{Prefer, Resolve, Resolved, Sought};
+use crate::protocol::{Event, FromEvent, Message, Request};
 
 /// How long the prompt waits for an answer.
 const ANSWER_LIMIT: Duration = Duration::from_secs(5);
@@ -43,7 +43,7 @@ impl TerminalClient {
         else {
             return named;
         };
-        match answer.content.parse::<Resolved>().unwrap_or_default().only(wanted)? {
+        match Resolved::from_event(answer.content).unwrap_or_default().only(wanted)? {
             Some(room) => Ok(room),
             None if self.window.lock().has_account() => Err(format!(
                 "you can see no room {wanted:?}; /rooms lists them, and /room new {wanted} makes one"
@@ -71,30 +71,30 @@ impl TerminalClient {
             }
         }
         if what == "new" {
-            return self.make_room(&change).map(drop);
+            return self.make_room(change).map(drop);
         }
         let room = self.here()?;
         if change.leave {
             self.window.lock().leave(&room);
             self.run_errands();
         }
-        self.request(Message::of(Kind::Room, "").in_room(room).with_content(&change))
+        self.request(Request::Room(change).in_room(room))
     }
 
     /// Makes a private room with `title`, opens it, and invites `members`.
     pub(super) fn make_private_room(&self, title: &str, members: Vec<Name>) -> Result<(), String> {
         let change =
             RoomChange { title: Some(title.into()), private: Some(true), ..RoomChange::default() };
-        let room = self.make_room(&change)?;
+        let room = self.make_room(change)?;
         members.into_iter().try_for_each(|user| {
             let invite = Invite { user, remove: false };
-            self.request(Message::of(Kind::Invite, "").in_room(&room).with_content(&invite))
+            self.request(Request::Invite(invite).in_room(&room))
         })
     }
 
     /// Makes a room, opens it, and returns its id.
-    fn make_room(&self, change: &RoomChange) -> Result<String, String> {
-        let request = Message::of(Kind::Room, "").with_content(change);
+    fn make_room(&self, change: RoomChange) -> Result<String, String> {
+        let request = Request::Room(change);
         self.enter_new_room(|| Ok(self.await_answer(request)?.map_err(refusal)?.room_id))
     }
 
@@ -110,8 +110,8 @@ impl TerminalClient {
         room
     }
 
-    fn await_answer(&self, request: Message) -> Result<Reply<Message>, String> {
-        let reply = self.client.exchange(request, ANSWER_LIMIT);
+    fn await_answer(&self, request: Request) -> Result<Reply<Message<Event>>, String> {
+        let reply = self.client.exchange(request.into(), ANSWER_LIMIT);
         let reply = reply.map_err(|error| format!("not sent: {error}"))?;
         reply.ok_or_else(|| "no server has answered yet; /why tells more".into())
     }

@@ -3,7 +3,6 @@
 use super::*;
 use crate::client::ClientSettings;
 use crate::client::test_server::{FakeCluster, FakeServer};
-use crate::domain::Kind::{JoinRoom, Topic};
 
 fn terminal(server: &FakeServer) -> TerminalClient {
     let client = ChatClient::new(ClientSettings::new("alice")).unwrap();
@@ -69,7 +68,7 @@ fn a_conversation_is_opened_like_a_room() {
     terminal.obey("/me waits").unwrap();
     assert!(terminal.client.wait_acknowledged(Duration::from_secs(20)));
     assert_eq!(cluster.texts("alice+bob"), ["lunch?", "\u{1}ACTION waits\u{1}"]);
-    for (request, line) in [(Topic, "/topic food"), (JoinRoom, "/join secret")] {
+    for (request, line) in [("TOPIC", "/topic food"), ("JOIN_ROOM", "/join secret")] {
         cluster.refuse_once(request, "INVALID_NAME", false);
         terminal.obey(line).unwrap();
         printed_until(&terminal, "(INVALID_NAME)");

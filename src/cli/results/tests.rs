@@ -1,13 +1,11 @@
 //! The lines of search results.
 
 use super::*;
-use crate::domain::Kind;
-use crate::domain::content::{ErrorContent, SearchRequest};
+use crate::protocol::content::SearchRequest;
+use crate::protocol::{Code, Refusal};
 
 fn chat(room: &str, text: &str) -> Message {
-    let mut chat = Message::of(Kind::Chat, "bob").in_room(room);
-    (chat.content, chat.timestamp) = (text.into(), Some(51_900_000));
-    chat
+    Message { timestamp: Some(51_900_000), ..Message::chat("bob", text).in_room(room) }
 }
 
 /// What follows the sender, with brackets for the marks.
@@ -17,7 +15,7 @@ fn marked(text: &str, marks: &[(usize, usize)]) -> String {
     shown.replace("\x1b[7m", "[").replace("\x1b[0m", "]")
 }
 
-fn shown(page: Result<SearchPage, ErrorContent>) -> String {
+fn shown(page: Result<SearchPage, Refusal>) -> String {
     let asked = SearchRequest { query: "tea".into(), ..SearchRequest::default() };
     results(&Found { asked, page }, "alice", Style::Plain, |_| String::new())
 }
@@ -53,11 +51,8 @@ fn a_line_parts_the_similar_hits_from_the_exact_ones() {
 
 #[test]
 fn an_error_is_a_sentence() {
-    let error = |code: &str| {
-        let (code, reason) = (code.into(), "too long\x1b".into());
-        shown(Err(ErrorContent { code, reason, retryable: false, retry_after_s: None }))
-    };
-    assert_eq!(error("INVALID_FIELD"), "* not searched: too long\\u{1b}\n");
+    let error = Refusal::new(Code::InvalidField, "too long\x1b");
+    assert_eq!(shown(Err(error)), "* not searched: too long\\u{1b}\n");
 }
 
 #[test]

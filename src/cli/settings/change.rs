@@ -14,14 +14,15 @@ use crate::cli::render::counted;
 use crate::cli::{Outcome, warn};
 use crate::client::QueryError;
 use crate::client::servers::{ASK_EVERY, PATIENCE, ask_everyone};
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::operation::Task;
-use crate::domain::content::settings::{Checked, Report, SettingsAnswer, SettingsRequest, Text};
+use crate::domain::SecretText;
 use crate::domain::{ClusterId, ClusterName, Index, NodeId};
 use crate::error::StartError;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::operation::Task;
+use crate::protocol::content::settings::{Checked, Report, SettingsAnswer, SettingsRequest};
 
 /// New values by name. `None` unsets one.
-pub(crate) type Wanted = BTreeMap<String, Option<Text>>;
+pub(crate) type Wanted = BTreeMap<String, Option<SecretText>>;
 
 /// The servers of one chat that answer.
 pub(crate) struct Chat {

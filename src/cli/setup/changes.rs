@@ -13,12 +13,13 @@ use crate::client::explain::{address, owners};
 use crate::client::fetch_status;
 use crate::config::stores::Place;
 use crate::domain::ClusterId;
-use crate::domain::content::enrolment::{Setting, Shared};
-use crate::domain::content::settings::{
-    NONE, PLACES, RETENTION, Row, Text, Values, is_chat_wide_flag, is_secret,
-};
-use crate::domain::content::sites::Standing;
+use crate::domain::SecretText;
 use crate::error::StartError;
+use crate::protocol::content::enrolment::{Setting, Shared};
+use crate::protocol::content::settings::{
+    NONE, PLACES, RETENTION, Row, Values, is_chat_wide_flag, is_secret,
+};
+use crate::protocol::content::sites::Standing;
 
 fn chat_of(own: &Servers) -> Result<Chat, StartError> {
     Chat::find(Servers { addresses: own.addresses.clone(), tls: own.tls.clone() }, None)
@@ -74,7 +75,7 @@ pub(super) fn apply_to_chat(
 ) -> Result<(), StartError> {
     let texts = typed.into_iter().filter(|it| is_chat_wide_flag(&it.0));
     let wanted: Wanted = texts
-        .map(|(flag, Setting::Value(it) | Setting::File(it))| (flag, Some(Text(it))))
+        .map(|(flag, Setting::Value(it) | Setting::File(it))| (flag, Some(SecretText(it))))
         .collect();
     if wanted.is_empty() {
         return Ok(());
@@ -99,8 +100,9 @@ pub(super) fn inherit(
     mut values: Values,
 ) -> Result<Wanted, StartError> {
     values.retain(|flag, _| install.is_new() && install.get(flag).is_none());
-    let waits =
-        |flag: &String, _: &mut Text| PLACES.contains(&&**flag) || RETENTION.contains(&&**flag);
+    let waits = |flag: &String, _: &mut SecretText| {
+        PLACES.contains(&&**flag) || RETENTION.contains(&&**flag)
+    };
     let kept = rooms_kept_for_ever(&values);
     let waiting = values.extract_if(.., waits).map(|(flag, it)| (flag, Some(it))).collect();
     values.extend(kept);
@@ -122,15 +124,15 @@ pub(super) fn inherit_missing(
 
 /// The `retain-room` in another machine's `values`, with the age `forever`. So that flag deletes nothing here, and still spares its rooms
 /// from the chat's `retain`.
-fn rooms_kept_for_ever(values: &Values) -> Option<(String, Text)> {
-    let (flag, Text(list)) = values.get_key_value("retain-room")?;
+fn rooms_kept_for_ever(values: &Values) -> Option<(String, SecretText)> {
+    let (flag, SecretText(list)) = values.get_key_value("retain-room")?;
     let rooms = list.split(',').filter_map(|item| item.split_once('='));
     let items: Vec<String> = rooms.map(|(room_id, _)| format!("{room_id}=forever")).collect();
-    Some((flag.clone(), Text(items.join(","))))
+    Some((flag.clone(), SecretText(items.join(","))))
 }
 
 fn adopt(install: &mut Installation, values: Values) -> Result<(), StartError> {
-    let shared = values.into_iter().map(|(flag, Text(it))| {
+    let shared = values.into_iter().map(|(flag, SecretText(it))| {
         let setting = if is_secret(&flag) { Setting::File(it) } else { Setting::Value(it) };
         (flag, setting)
     });

@@ -28,12 +28,12 @@ use crate::cli::{compose, text_of, warn};
 use crate::config;
 use crate::config::key_file::given_key;
 use crate::config::moved;
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::enrolment::{Setting, Shared};
 use crate::domain::{Key, NodeId};
 use crate::error::StartError;
 use crate::network::bind_listener;
 use crate::network::tls::PublicCertificate;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::enrolment::{Setting, Shared};
 use crate::storage::files::if_present;
 use crate::system::text::read_text;
 

@@ -9,13 +9,13 @@ use crate::cli::connect::Servers;
 use crate::cli::join_token::{JoinToken, no_tls, random_token};
 use crate::cli::output::say;
 use crate::client::fetch_status;
-use crate::domain::content::enrolment::Shared;
-use crate::domain::content::{ClusterStatus, Liveness, ServerStatus};
 use crate::domain::ids::Name;
 use crate::domain::input::name;
 use crate::domain::{ClusterId, Key, NodeId};
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
+use crate::protocol::content::enrolment::Shared;
+use crate::protocol::content::{ClusterStatus, Liveness, ServerStatus};
 use crate::storage::verify;
 
 /// The options of `roundtable join`.

@@ -16,9 +16,9 @@ use crate::client::fetch_status_of_room;
 use crate::client::servers::ask_everyone;
 use crate::config;
 use crate::domain::ClusterId;
-use crate::domain::content::Liveness;
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
+use crate::protocol::content::Liveness;
 use crate::server::replicated_log::offline::Replay;
 use crate::storage::backup::read_without_blocks;
 

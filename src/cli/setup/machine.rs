@@ -12,10 +12,10 @@ use crate::cli::output::quoted;
 use crate::cli::warn;
 use crate::config::is_loopback;
 use crate::domain::NodeId;
-use crate::domain::content::certificate::name_at;
 use crate::domain::input::address::{SERVER_PORT, TypedAddress};
 use crate::domain::input::name;
 use crate::error::StartError;
+use crate::protocol::content::certificate::name_at;
 
 pub(super) const HTTPS_PORT: u16 = 443;
 

@@ -11,10 +11,10 @@ use crate::cli::connect::Servers;
 use crate::cli::warn;
 use crate::client::fetch_status;
 use crate::config::is_loopback;
-use crate::domain::content::operation::{Progress, Task};
-use crate::domain::content::{ClusterStatus, Liveness};
 use crate::error::StartError;
 use crate::network::bind_listener;
+use crate::protocol::content::operation::{Progress, Task};
+use crate::protocol::content::{ClusterStatus, Liveness};
 
 /// The ends of the error for an address that is not reached.
 pub(super) const NOT_JOINED: &str = "it has not joined. Check the DNS record and the firewall, or give another --advertise. Then repeat this command here, with the same token";

@@ -30,11 +30,11 @@ use crate::cli::consequences::{Consent, Plan};
 use crate::cli::explain::ask_everyone;
 use crate::cli::output::say;
 use crate::cli::restore::{RestoreArgs, restore};
-use crate::domain::content::certificate::name_at;
-use crate::domain::content::{ClusterStatus, Liveness};
 use crate::domain::input::address::TypedAddress;
 use crate::domain::{ClusterId, Key, NodeId};
 use crate::error::StartError;
+use crate::protocol::content::certificate::name_at;
+use crate::protocol::content::{ClusterStatus, Liveness};
 use crate::storage::files::if_present;
 
 /// How long the servers get to form a majority. A running server dials a lost one every two seconds.

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::enrolment::Setting;
 use crate::domain::ids::Name;
 use crate::error::StartError;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::enrolment::Setting;
 
 /// What the flags begin with that each site sets for itself: its addresses, its bucket and its backups.
 const OF_SITE: [&str; 8] = [

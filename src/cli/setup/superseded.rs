@@ -4,8 +4,8 @@ use super::{Installation, copies, recover, service};
 use crate::cli::consequences::{Consent, Plan};
 use crate::cli::output::{quoted, say};
 use crate::domain::Key;
-use crate::domain::content::ClusterStatus;
 use crate::error::StartError;
+use crate::protocol::content::ClusterStatus;
 use crate::server::replicated_log::offline::Replay;
 use crate::storage::backup::read_without_blocks;
 

@@ -10,11 +10,11 @@ use crate::cli::page_link::page_of;
 use crate::cli::{compose, warn};
 use crate::client::{QueryError, fetch_status};
 use crate::domain::Key;
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::certificate::{CertificateRequest, Plan, name_at};
-use crate::domain::content::settings::Values;
 use crate::domain::input::address::TypedAddress;
 use crate::error::StartError;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::certificate::{CertificateRequest, Plan, name_at};
+use crate::protocol::content::settings::Values;
 use crate::server::chat_state::ReplicatedStorage;
 
 /// `args` with what a `domain` implies: the machine's address, and the chat's.

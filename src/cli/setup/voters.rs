@@ -9,8 +9,8 @@ use crate::cli::output::say;
 use crate::client::explain::risks::TWO_VOTERS;
 use crate::client::{Operator, QueryError, fetch_status};
 use crate::domain::NodeId;
-use crate::domain::content::{MemberContent, MemberList, MemberRole};
 use crate::error::StartError;
+use crate::protocol::content::{MemberContent, MemberList, MemberRole};
 
 fn ask(servers: &Servers, request: &MemberContent) -> Result<MemberList, QueryError> {
     servers.ask(|address, tls| Operator::default().members(address, request, tls))

@@ -15,14 +15,14 @@ use crate::cli::consequences::{Consent, fetch_plan};
 use crate::cli::output::{note, say};
 use crate::cli::settings::Chat;
 use crate::cli::{Outcome, names};
-use crate::domain::Cause;
-use crate::domain::content::plan::Intent;
-use crate::domain::content::settings::Text;
-use crate::domain::content::sites::LinkState;
+use crate::domain::SecretText;
 use crate::domain::ids::Name;
 use crate::domain::input::name;
 use crate::domain::visible::{visible, visible_lines};
 use crate::error::StartError;
+use crate::protocol::Cause;
+use crate::protocol::content::plan::Intent;
+use crate::protocol::content::sites::LinkState;
 use crate::server::chat_state::sites::directory::{Class, Subject};
 use crate::server::plans::neighbour::{order, survey};
 use crate::server::plans::sites::words;
@@ -182,7 +182,7 @@ pub(super) fn remove(name: &Name, servers: &Servers) -> Result<(), StartError> {
     order(servers, &Order::Remove { name: name.clone(), lost: false, at_once: true })?;
     if let Some((place, cluster)) = plan.ended_backups {
         // So `explain --check` fails until the operator has chosen a place.
-        let waiting = [("backup-to".into(), Some(Text(place)))].into();
+        let waiting = [("backup-to".into(), Some(SecretText(place)))].into();
         Chat::find(servers.clone(), None)?.inherit(&waiting, cluster)?;
     }
     if !watch(servers, &[Class::Site.of(name)].into())?.survey.homes.is_empty() {

@@ -6,8 +6,8 @@ use crate::cli::explain::servers_of_chat;
 use crate::cli::output::say;
 use crate::cli::warn;
 use crate::domain::Address;
-use crate::domain::content::sites::Standing;
 use crate::error::StartError;
+use crate::protocol::content::sites::Standing;
 use crate::server::plans::resuming::{FirstSite, find_first_site, site_at};
 use crate::server::replicated_log::sites::orders::{Listing, Order};
 

@@ -2,10 +2,10 @@
 
 use deunicode::deunicode;
 
-use crate::domain::content::Profile;
 use crate::domain::ids::Name;
 use crate::domain::input::name::new_user;
 use crate::domain::input::trim;
+use crate::protocol::content::Profile;
 
 /// The user name for `text`: itself if it is valid, or else a readable form of it.
 pub(in crate::cli) fn user_name(text: &str) -> Result<Name, String> {

@@ -8,8 +8,8 @@ use crate::client::Operator;
 use crate::domain::Token;
 use crate::domain::ids::Name;
 use crate::domain::visible::visible_lines;
-use crate::domain::webhook::{NewWebhook, PREFIX, Webhook, WebhookStatus};
 use crate::error::StartError;
+use crate::protocol::content::webhook::{PREFIX, Webhook, WebhookStatus};
 
 /// Adds a webhook of the account `name`, and prints its address below `page`, or else at the server that was asked.
 pub(super) fn add(
@@ -23,9 +23,9 @@ pub(super) fn add(
     getrandom::fill(&mut secret)?;
     getrandom::fill(&mut salt)?;
     let secret = Token::new(secret);
-    let request = NewWebhook::new(name.clone(), &secret, Webhook { room: room.clone(), salt });
+    let request = Webhook { room: room.clone(), salt }.added_to(name.clone(), &secret);
     let page = servers.ask(|address, tls| {
-        operator.add_webhook(address, &request, tls)?;
+        operator.change_account(address, request.clone(), tls)?;
         Ok(page.clone().unwrap_or_else(|| page_at(address, tls)))
     });
     let page = page.map_err(|error| failure(&error, &operator, "user list"))?;

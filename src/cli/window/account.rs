@@ -8,14 +8,15 @@ use super::listing::{Listing, Progress};
 use super::{Errand, UNREAD_MAX, Window};
 use crate::cli::render::{columns, counted, plain};
 use crate::client::Delivery;
-use crate::domain::content::bots::BotCommands;
-use crate::domain::content::{
+use crate::domain::Index;
+use crate::domain::ids::{partner, partners};
+use crate::domain::shown_names::key_of;
+use crate::protocol::content::bots::BotCommands;
+use crate::protocol::content::{
     Follow, InboxItem, InboxPage, InboxRequest, ListedRoom, Notify, ReadPosition, ReadThread,
     Reason, RoomList, StatusRequest,
 };
-use crate::domain::ids::{partner, partners};
-use crate::domain::shown_names::key_of;
-use crate::domain::{Index, Kind, Message};
+use crate::protocol::{Message, Request};
 
 /// The most rooms that are joined in the background. Mentions in the others are shown, too.
 const BACKGROUND_MAX: usize = 50;
@@ -81,30 +82,33 @@ impl Account {
     }
 
     /// The requests that move the markers.
-    pub(super) fn take_markers(&mut self) -> Vec<Message> {
+    pub(super) fn take_markers(&mut self) -> Vec<Message<Request>> {
         let markers = self.rooms.is_some().then(|| std::mem::take(&mut self.markers));
         let request = |((room, thread), read): ((String, Option<Index>), ReadPosition)| match thread
         {
-            Some(index) => Message::of(Kind::ReadThread, "")
-                .in_room(room)
-                .with_content(&ReadThread { index, up_to: read.up_to.unwrap_or(0) }),
-            None => Message::of(Kind::Read, "").in_room(room).with_content(&read),
+            Some(index) => {
+                Request::ReadThread(ReadThread { index, up_to: read.up_to.unwrap_or(0) })
+                    .in_room(room)
+            }
+            None => Request::Read(read).in_room(room),
         };
         markers.into_iter().flatten().map(request).collect()
     }
 
     /// The other requests that are due.
-    pub(super) fn requests(&mut self) -> Vec<Message> {
+    pub(super) fn requests(&mut self) -> Vec<Message<Request>> {
         let joined = self.rooms.is_some().then(|| std::mem::take(&mut self.joined));
         let new = joined.iter().flatten().filter(|it| !self.room(it).is_some_and(|it| it.followed));
-        let mut requests: Vec<Message> = new.map(|room| follow(room, Follow::default())).collect();
-        requests.extend(self.listing.begins().then(|| Message::of(Kind::Rooms, "")));
+        let mut requests: Vec<Message<Request>> =
+            new.map(|room| follow(room, Follow::default())).collect();
+        requests
+            .extend(self.listing.begins().then(|| Request::Rooms(StatusRequest::default()).into()));
         requests
     }
 }
 
-fn follow(room: &str, follow: Follow) -> Message {
-    Message::of(Kind::Follow, "").in_room(room).with_content(&follow)
+fn follow(room: &str, follow: Follow) -> Message<Request> {
+    Request::Follow(follow).in_room(room)
 }
 
 fn replies(room: &ListedRoom) -> u64 {
@@ -144,7 +148,7 @@ impl Window {
             Progress::Complete(rooms) => rooms,
             Progress::After(after) => {
                 let asked = StatusRequest { after: Some(after) };
-                self.ask(Message::of(Kind::Rooms, "").with_content(&asked));
+                self.ask(Request::Rooms(asked));
                 return String::new();
             }
         };
@@ -152,7 +156,7 @@ impl Window {
         let former = self.account.rooms.replace(by_name);
         self.open_first_room();
         self.follow_list(&rooms, former.as_ref());
-        self.ask(Message::of(Kind::Inbox, ""));
+        self.ask(Request::Inbox(InboxRequest::default()));
         if self.account.listing.shows() {
             return self.rooms_table(&rooms);
         }
@@ -304,7 +308,7 @@ impl Window {
             return Err("there are no older ones; /mentions shows the newest".into());
         }
         self.account.shows_inbox = !is_older;
-        self.ask(Message::of(Kind::Inbox, "").with_content(&InboxRequest { before }));
+        self.ask(Request::Inbox(InboxRequest { before }));
         Ok(())
     }
 

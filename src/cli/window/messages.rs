@@ -4,11 +4,12 @@ use super::shown::Numbered;
 use super::{UNREAD_MAX, Window};
 use crate::cli::render::{formatted, plain, told};
 use crate::client::Delivery;
-use crate::domain::content::{
+use crate::domain::Index;
+use crate::domain::input::quantity::size_text;
+use crate::protocol::content::{
     Cause, HistoryPage, InboxRequest, ReadPosition, SharedFile, ThreadRequest, Update,
 };
-use crate::domain::input::quantity::size_text;
-use crate::domain::{ChatText, Index, Kind, Message};
+use crate::protocol::{Post, Request};
 
 impl Window {
     /// Stores the details of a message. Returns the line about their change, if it is shown now.
@@ -26,10 +27,10 @@ impl Window {
             // It is shown with its details when its room is opened.
             return None;
         }
-        let number = self.number(msg, update.text.as_deref())?;
+        let number = self.number(msg, update.text.as_ref())?;
         let line = match cause {
             Cause::Edit => {
-                let (does, says) = told(update.text.as_deref()?);
+                let (does, says) = told(update.text.as_ref()?);
                 let head = format!("* {} edited #{number}:", self.people.called(&msg.sender));
                 let text = formatted(does.as_deref().unwrap_or(says), self.style, "");
                 format!("{} {text}\n", self.style.paint("2", &head))
@@ -54,13 +55,13 @@ impl Window {
         None
     }
 
-    /// The number of a message, which it gets now if it has none. `content` is that of its CHAT, if it is known.
-    pub(super) fn number(&mut self, delivery: &Delivery, content: Option<&str>) -> Option<u64> {
+    /// The number of a message, which it gets now if it has none. `post` is that of its CHAT, if it is known.
+    pub(super) fn number(&mut self, delivery: &Delivery, post: Option<&Post>) -> Option<u64> {
         let index = delivery.index().filter(|_| self.has_notices())?;
         let [room, message_id, sender] =
             [&delivery.room, &delivery.message_id, &delivery.sender].map(String::clone);
         let message = Numbered { index, room, message_id, sender, ..Numbered::default() };
-        Some(self.shown.note(message, content, &self.username))
+        Some(self.shown.note(message, post, &self.username))
     }
 
     /// `#3 alice: lunch?`, if the message at `index` has a number.
@@ -81,7 +82,7 @@ impl Window {
             return String::new();
         };
         let answers = details.thread.map(|root| {
-            let answered = ChatText::parse(&delivery.text).reply_to().unwrap_or(root);
+            let answered = delivery.text.reply_to().unwrap_or(root);
             let unknown = || format!("an earlier message; /thread #{number} shows it");
             format!("↳ to {}", self.quote(answered).unwrap_or_else(unknown))
         });
@@ -122,7 +123,7 @@ impl Window {
             return text + &self.remark("end of the thread");
         }
         let asked = ThreadRequest { after: page.next, ..asked };
-        self.ask(Message::of(Kind::Thread, "").in_room(room).with_content(&asked));
+        self.ask(Request::Thread(asked).in_room(room));
         text
     }
 
@@ -145,11 +146,7 @@ impl Window {
                     "no more pins"
                 });
         }
-        self.ask(
-            Message::of(Kind::Marked, "")
-                .in_room(room)
-                .with_content(&InboxRequest { before: page.next }),
-        );
+        self.ask(Request::Marked(InboxRequest { before: page.next }).in_room(room));
         text
     }
 

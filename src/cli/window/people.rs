@@ -6,13 +6,13 @@ use super::listing::{Listing, Progress};
 use super::{NAMES_MAX, Window};
 use crate::cli::args::user::RESTRICTED;
 use crate::cli::render::{columns, plain};
-use crate::domain::content::resolve::only;
-use crate::domain::content::{People, PeopleRequest, Person};
 use crate::domain::ids::Name;
 use crate::domain::mentions::{CHANNEL, HERE, exact, shown_mentions};
 use crate::domain::shown_names::{ShownNames, key_of};
 use crate::domain::spelling::{folded, spellings};
-use crate::domain::{Kind, Message};
+use crate::protocol::content::resolve::only;
+use crate::protocol::content::{People, PeopleRequest, Person};
+use crate::protocol::{Message, Request};
 
 /// The most names in one request.
 const ASKED_MAX: usize = 200;
@@ -113,15 +113,15 @@ impl Directory {
     }
 
     /// The requests that are due.
-    pub(super) fn requests(&mut self) -> Vec<Message> {
+    pub(super) fn requests(&mut self) -> Vec<Message<Request>> {
         let unasked = self.unasked.as_mut().map_or_default(std::mem::take);
         let named = unasked.chunks(ASKED_MAX).map(|names| request(Some(names.into()), None));
         named.chain(self.listing.begins().then(|| request(None, None))).collect()
     }
 }
 
-fn request(names: Option<Vec<String>>, after: Option<String>) -> Message {
-    Message::of(Kind::People, "").with_content(&PeopleRequest { names, after })
+fn request(names: Option<Vec<String>>, after: Option<String>) -> Message<Request> {
+    Request::People(PeopleRequest { names, after }).into()
 }
 
 impl Window {

@@ -6,7 +6,7 @@ use super::Window;
 use crate::cli::render::plain;
 use crate::client::Delivery;
 use crate::domain::Index;
-use crate::domain::content::quotation::{QuotationRequest, is_quoting};
+use crate::protocol::content::quotation::QuotationRequest;
 
 /// Begins a placeholder: a line with the message's index, a space and a label. No printable text has this character.
 const PLACEHOLDER: char = '\0';
@@ -27,7 +27,7 @@ impl Window {
         delivery: &Delivery,
         number: Option<u64>,
     ) -> String {
-        let Some(index) = delivery.index().filter(|_| is_quoting(&delivery.text)) else {
+        let Some(index) = delivery.index().filter(|_| delivery.text.is_quoting()) else {
             return String::new();
         };
         self.ask(QuotationRequest::quoted_by(&delivery.room, index));

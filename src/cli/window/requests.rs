@@ -4,14 +4,14 @@ use super::typing::Pace;
 use super::{Errand, Window};
 use crate::cli::render::formatted;
 use crate::client::answer::{Answer, Notice};
-use crate::domain::content::quotation::Quotation;
-use crate::domain::content::reach::ReachRequest;
-use crate::domain::content::{ErrorContent, FilePath, Follow, Notify};
-use crate::domain::{Kind, Message};
+use crate::protocol::content::quotation::Quotation;
+use crate::protocol::content::reach::ReachRequest;
+use crate::protocol::content::{FilePath, Follow, Notify};
+use crate::protocol::{Message, OptIn, Refusal, Request};
 
 /// The notices that the window shows.
-pub(in crate::cli) const NOTICES: [Kind; 5] =
-    [Kind::Update, Kind::Typing, Kind::Rooms, Kind::People, Kind::Command];
+pub(in crate::cli) const NOTICES: [OptIn; 5] =
+    [OptIn::Update, OptIn::Typing, OptIn::Rooms, OptIn::People, OptIn::Command];
 
 /// What a command waits for.
 #[derive(Debug, Default)]
@@ -51,8 +51,8 @@ impl Window {
         (self.people.listing.is_stale, self.account.listing.is_stale) = (true, true);
     }
 
-    pub(super) fn ask(&mut self, request: Message) {
-        self.errands.push(Errand::Ask(request.into()));
+    pub(super) fn ask(&mut self, request: impl Into<Message<Request>>) {
+        self.errands.push(Errand::Ask(Box::new(request.into())));
     }
 
     /// Asks whom the mentions in `text` miss in `room`. The answer is printed when it comes.
@@ -118,7 +118,7 @@ impl Window {
     }
 
     /// The lines to print for `answer`, or the refusal to show.
-    pub(super) fn lines_of_answer(&mut self, answer: Answer) -> Result<String, ErrorContent> {
+    pub(super) fn lines_of_answer(&mut self, answer: Answer) -> Result<String, Refusal> {
         Ok(match answer {
             Answer::People(asked, page) => self.on_people(asked, page.map_err(refusal)),
             Answer::Rooms(page) => self.on_rooms(page.ok()),
@@ -159,17 +159,14 @@ impl Window {
                 done.map(|()| self.remark(&format!("{} is {state}", self.title(&room))))?
             }
             // Markers are sent without a command, and the next ones replace them.
-            Answer::Done(Kind::Read | Kind::ReadThread, _) | Answer::Awaited => String::new(),
-            Answer::Done(
-                Kind::Invite | Kind::Person | Kind::Room | Kind::Mark | Kind::Profile,
-                Ok(()),
-            ) => self.remark("done"),
-            Answer::Followed(.., done) | Answer::Done(_, done) => done.map(|()| String::new())?,
+            Answer::Marker | Answer::Awaited => String::new(),
+            Answer::Changed(done) => done.map(|()| self.remark("done"))?,
+            Answer::Followed(.., done) | Answer::Done(done) => done.map(|()| String::new())?,
         })
     }
 }
 
 /// A refusal in the words for the user.
-pub(in crate::cli) fn refusal(ErrorContent { code, reason, .. }: ErrorContent) -> String {
+pub(in crate::cli) fn refusal(Refusal { code, reason, .. }: Refusal) -> String {
     format!("refused: {reason} ({code})")
 }

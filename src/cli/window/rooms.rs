@@ -3,15 +3,15 @@
 use super::{Errand, NAMES_MAX, Window};
 use crate::cli::render::columns;
 use crate::client::Question;
-use crate::domain::content::membership::Listing;
-use crate::domain::content::{People, RoomList};
-use crate::domain::{Kind, Message};
+use crate::protocol::Request;
+use crate::protocol::content::membership::Listing;
+use crate::protocol::content::{People, RoomList};
 
 impl Window {
     /// `/rooms`: shows the rooms of the cluster.
     pub(in crate::cli) fn show_directory(&mut self) {
         if self.has_account() {
-            self.ask_page(Kind::Directory, "", String::new());
+            self.ask_page(Request::Directory, "", String::new());
         } else {
             self.errands.push(Errand::Question(Question::Rooms));
         }
@@ -21,13 +21,13 @@ impl Window {
     pub(in crate::cli) fn show_members(&mut self, room: &str) {
         self.errands.push(Errand::Question(Question::Members(room.into())));
         if self.has_account() {
-            self.ask_page(Kind::Roster, room, String::new());
+            self.ask_page(Request::Roster, room, String::new());
         }
     }
 
-    fn ask_page(&mut self, kind: Kind, room: &str, after: String) {
+    fn ask_page(&mut self, request: fn(Listing) -> Request, room: &str, after: String) {
         let asked = Listing { after, ..Listing::default() };
-        self.ask(Message::of(kind, "").in_room(room).with_content(&asked));
+        self.ask(request(asked).in_room(room));
     }
 
     /// Handles a page of the directory. After a refusal, it asks for the rooms that a guest sees.
@@ -36,7 +36,7 @@ impl Window {
             self.errands.push(Errand::Question(Question::Rooms));
             return String::new();
         };
-        next.into_iter().for_each(|after| self.ask_page(Kind::Directory, "", after));
+        next.into_iter().for_each(|after| self.ask_page(Request::Directory, "", after));
         let free = NAMES_MAX.saturating_sub(self.listed.len());
         self.listed.extend(rooms.iter().take(free).map(|room| room.room_id.clone()));
         let rows = rooms.into_iter().map(|room| {
@@ -54,7 +54,7 @@ impl Window {
 
     /// Handles a page of the members of `room`.
     pub(super) fn on_roster(&mut self, room: &str, page: People) -> String {
-        page.next.into_iter().for_each(|after| self.ask_page(Kind::Roster, room, after));
+        page.next.into_iter().for_each(|after| self.ask_page(Request::Roster, room, after));
         let names: Vec<String> = page.people.into_iter().map(|it| it.name).collect();
         if names.is_empty() {
             return String::new();

@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use crate::cli::render::plain;
-use crate::domain::content::{SharedFile, Update};
+use crate::domain::Index;
 use crate::domain::formatting::unformatted;
-use crate::domain::{ChatText, Index};
+use crate::protocol::Post;
+use crate::protocol::content::{SharedFile, Update};
 
 /// How many messages keep their numbers, and how many their details.
 const SHOWN_MAX: usize = 2000;
@@ -58,8 +59,8 @@ pub(super) struct Shown {
 }
 
 impl Shown {
-    /// Gives `message` a number, unless it has one. `content` is that of its CHAT, if it is known.
-    pub(super) fn note(&mut self, message: Numbered, content: Option<&str>, reader: &str) -> u64 {
+    /// Gives `message` a number, unless it has one. `post` is that of its CHAT, if it is known.
+    pub(super) fn note(&mut self, message: Numbered, post: Option<&Post>, reader: &str) -> u64 {
         let at = self.messages.iter().rposition(|known| known.index == message.index);
         let at = at.unwrap_or_else(|| {
             if self.messages.len() >= SHOWN_MAX {
@@ -70,7 +71,7 @@ impl Shown {
             self.messages.len() - 1
         });
         let known = &mut self.messages[at];
-        if let Some(words) = content.map(|content| ChatText::parse(content).text) {
+        if let Some(words) = post.map(Post::text) {
             let kept = if known.sender == reader { usize::MAX } else { 4 * QUOTED_CHARS_MAX };
             known.words = words.chars().take(kept).collect();
         }

@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use super::{NAMES_MAX, Window};
 use crate::cli::typed_line::command_in;
-use crate::domain::content::home::HomeRequest;
-use crate::domain::{Kind, Message};
+use crate::protocol::Request;
+use crate::protocol::content::Typing;
+use crate::protocol::content::home::HomeRequest;
 
 /// For this many [ticks](Window::tick) after a line about a user, no line says that the user is typing: a minute.
 const QUIET_TICKS: u64 = 120;
@@ -40,13 +41,13 @@ impl Window {
     pub(in crate::cli) fn typed(&mut self, line: &str) {
         if line == "/" && self.people.is_answered {
             // The answer is there before the user asks for suggestions.
-            self.ask(Message::of(Kind::Home, "").with_content(&HomeRequest::default()));
+            self.ask(Request::Home(HomeRequest::default()));
         }
         let is_text = !line.is_empty() && command_in(line).is_none() && self.people.is_answered;
         let (Some(pace), Some(room)) = (&mut self.pace, self.rooms.last()) else { return };
         if is_text && pace.ticks >= pace.types_from {
             pace.types_from = pace.ticks + TYPING_TICKS;
-            let typing = Message::of(Kind::Typing, "").in_room(room);
+            let typing = Request::Typing(Typing::default()).in_room(room);
             self.ask(typing);
         }
     }

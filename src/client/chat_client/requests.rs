@@ -5,15 +5,15 @@ use std::time::Duration;
 use super::{ChatClient, SendError};
 use crate::client::answer::Reply;
 use crate::client::shared::State;
-use crate::domain::content::AccountContent;
-use crate::domain::{Kind, Message};
+use crate::protocol::content::AccountContent;
+use crate::protocol::{Event, Message, OptIn, Request};
 
 /// The most bytes that the id and the sender add to a request.
 const ENVELOPE_BYTES_MAX: usize = 128;
 
 impl ChatClient {
     /// Asks the servers for these `notices`. Call it before the start.
-    pub(crate) fn subscribe(&self, notices: &[Kind]) {
+    pub(crate) fn subscribe(&self, notices: &[OptIn]) {
         self.inner.state.lock().session.accept(notices);
     }
 
@@ -24,16 +24,16 @@ impl ChatClient {
 
     /// Sends `request`, such as an EDIT, a THREAD or another type that ACK answers, and returns its id. It is repeated after a lost connection and
     /// applied once, like a message, but the outbox does not keep it. Its answer is [`ClientEvent::Answer`](crate::client::ClientEvent::Answer).
-    pub fn request(&self, request: Message) -> Result<String, SendError> {
+    pub fn request(&self, request: Message<Request>) -> Result<String, SendError> {
         self.submit(request, false)
     }
 
     /// Sends `request`, and waits for its reply. `None` after `limit`; an event brings a later one. For one caller at a time.
     pub(crate) fn exchange(
         &self,
-        request: Message,
+        request: Message<Request>,
         limit: Duration,
-    ) -> Result<Option<Reply<Message>>, SendError> {
+    ) -> Result<Option<Reply<Message<Event>>>, SendError> {
         self.submit(request, true)?;
         let waits = |state: &mut State| {
             matches!(state.session.awaited(), Some((_, None))) && !self.inner.is_over(state)
@@ -43,7 +43,7 @@ impl ChatClient {
         Ok(state.session.awaited().take().and_then(|(_, reply)| reply))
     }
 
-    fn submit(&self, request: Message, is_awaited: bool) -> Result<String, SendError> {
+    fn submit(&self, request: Message<Request>, is_awaited: bool) -> Result<String, SendError> {
         let bytes = request.serialize().len() + ENVELOPE_BYTES_MAX;
         let bytes_max = self.inner.settings.frame_bytes_max;
         if bytes > bytes_max {
@@ -72,7 +72,7 @@ impl ChatClient {
     }
 
     /// The [requests](Self::request) without an answer, oldest first.
-    pub(crate) fn unanswered(&self) -> Vec<Message> {
+    pub(crate) fn unanswered(&self) -> Vec<Message<Request>> {
         self.inner.state.lock().session.unanswered().cloned().collect()
     }
 }

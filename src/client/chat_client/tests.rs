@@ -36,7 +36,7 @@ fn until(client: &ChatClient, wanted: impl Fn(&ClientEvent) -> bool) -> Vec<Clie
 
 fn texts(events: &[ClientEvent]) -> Vec<&str> {
     let deliveries = events.iter().filter_map(|event| match event {
-        ClientEvent::Delivered(Delivery { text, .. }) => Some(text.as_str()),
+        ClientEvent::Delivered(Delivery { text, .. }) => Some(text.source()),
         _ => None,
     });
     deliveries.collect()
@@ -119,7 +119,7 @@ fn when_nobody_answers_the_error_names_every_address() {
 fn a_name_in_use_is_an_error_at_the_start_and_nothing_is_tried_again() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
-    cluster.refuse_once(Kind::ClientJoin, "NAME_IN_USE", false);
+    cluster.refuse_once("CLIENT_JOIN", "NAME_IN_USE", false);
     let error = client("alice").start_any(std::slice::from_ref(&server.address)).unwrap_err();
     assert_eq!(error.to_string(), "NAME_IN_USE for a test");
     assert_eq!(cluster.heard.lock().len(), 1);
@@ -129,7 +129,7 @@ fn a_name_in_use_is_an_error_at_the_start_and_nothing_is_tried_again() {
 fn a_server_that_is_not_ready_is_asked_again() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
-    cluster.refuse_once(Kind::ClientJoin, "NOT_READY", true);
+    cluster.refuse_once("CLIENT_JOIN", "NOT_READY", true);
     client("alice").start_any(std::slice::from_ref(&server.address)).unwrap();
 }
 
@@ -180,7 +180,7 @@ fn a_stopping_server_is_left_at_once() {
     let cluster = FakeCluster::new();
     let (first, second) = (FakeServer::start(&cluster), FakeServer::start(&cluster));
     let alice = in_lobby("alice", &first.address);
-    cluster.refuse_once(Kind::Chat, "SERVER_STOPPING", true);
+    cluster.refuse_once("CHAT", "SERVER_STOPPING", true);
     alice.send_message("hello", "lobby").unwrap();
     let told = until(&alice, is_back);
     assert!(is_back_at(told.last(), &second.address, 1), "{told:?}");
@@ -209,8 +209,8 @@ fn when_every_server_is_behind_the_gap_is_accepted_and_told() {
     let alice = in_lobby("alice", &first.address);
     alice.send_message("one", "lobby").unwrap();
     until(&alice, |event| matches!(event, ClientEvent::Acked { .. }));
-    cluster.refuse_once(Kind::JoinRoom, "BEHIND", true);
-    cluster.refuse_once(Kind::JoinRoom, "BEHIND", true);
+    cluster.refuse_once("JOIN_ROOM", "BEHIND", true);
+    cluster.refuse_once("JOIN_ROOM", "BEHIND", true);
     first.drop_connections();
     let told = until(&alice, is_back);
     let gap =
@@ -260,7 +260,7 @@ fn a_heartbeat_is_answered_over_the_wire_and_questions_too() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
     let alice = in_lobby("alice", &server.address);
-    alice.receive_message(&Message::of(Kind::Heartbeat, "n1"));
+    alice.receive_message(Envelope::typed("HEARTBEAT", "n1"));
     alice.ask(Question::Members("lobby".into()));
     let told = until(&alice, |event| matches!(event, ClientEvent::Members { .. }));
     let names = vec!["alice".to_string()];
@@ -273,8 +273,8 @@ fn a_heartbeat_is_answered_over_the_wire_and_questions_too() {
             more: 0
         })
     );
-    let kinds: Vec<_> = cluster.heard.lock().iter().map(Message::kind).collect();
-    assert!(kinds.contains(&Kind::Heartbeat), "{kinds:?}");
+    let kinds: Vec<_> = cluster.heard.lock().iter().map(Envelope::type_name).collect();
+    assert!(kinds.contains(&"HEARTBEAT"), "{kinds:?}");
 }
 
 #[test]
@@ -292,8 +292,8 @@ fn stopping_ends_everyone_who_waits() {
     assert!(threads.panics().is_empty());
     assert!(matches!(alice.send_message("late", "lobby"), Err(SendError::Ended { .. })));
     assert_eq!(alice.unacknowledged().len(), 1);
-    let heard = cluster.heard.lock().last().map(Message::kind);
-    assert_eq!(heard, Some(Kind::ClientLeave));
+    let heard = cluster.heard.lock().last().map(Envelope::type_name);
+    assert_eq!(heard, Some("CLIENT_LEAVE"));
 }
 
 #[test]
@@ -310,13 +310,14 @@ fn an_expired_session_begins_again_by_itself() {
     let cluster = FakeCluster::new();
     let server = FakeServer::start(&cluster);
     let alice = in_lobby("alice", &server.address);
-    cluster.refuse_once(Kind::Chat, "SESSION_EXPIRED", false);
+    cluster.refuse_once("CHAT", "SESSION_EXPIRED", false);
     alice.send_message("hello", "lobby").unwrap();
     assert!(alice.wait_acknowledged(SOON));
     assert_eq!(cluster.texts("lobby"), ["hello"]);
     let heard = cluster.heard.lock();
-    let joins = heard.iter().filter(|msg| msg.kind() == Kind::ClientJoin);
-    let joins = joins.map(|msg| msg.content.parse::<crate::domain::content::ClientJoin>().unwrap());
+    let joins = heard.iter().filter(|msg| msg.type_name() == "CLIENT_JOIN");
+    let joins =
+        joins.map(|msg| msg.content.parse::<crate::protocol::content::ClientJoin>().unwrap());
     let secrets: Vec<Secret> = joins.map(|join| join.secret.unwrap()).collect();
     assert_eq!(secrets[0].session_id(), alice.client_id());
     assert_eq!(secrets[1..], [secrets[0].renewed(1)]);
@@ -343,7 +344,9 @@ fn a_message_is_deleted_and_the_past_is_told_by_its_time() {
         .iter()
         .filter(|event| matches!(event, ClientEvent::Since { count: 2, more: true, .. }));
     assert_eq!(more.count(), 1, "{told:?}");
-    let told =
-        until(&alice, |event| matches!(event, ClientEvent::Delivered(chat) if chat.text == "d"));
+    let told = until(
+        &alice,
+        |event| matches!(event, ClientEvent::Delivered(chat) if chat.text.source() == "d"),
+    );
     assert!(matches!(told.last(), Some(ClientEvent::Delivered(chat)) if chat.history));
 }

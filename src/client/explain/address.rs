@@ -2,9 +2,11 @@
 
 use std::net::IpAddr;
 
+use url::Url;
+
 use super::{Condition, NamedFinding};
-use crate::domain::content::ClusterStatus;
 use crate::domain::input::address::TypedAddress;
+use crate::protocol::content::ClusterStatus;
 
 /// The domains of RFC 2606, which the public DNS never leads to a chat.
 const RESERVED: [&str; 6] =
@@ -61,9 +63,9 @@ pub(crate) fn unserved(address: &str, status: &ClusterStatus) -> NamedFinding {
 /// Proposes the address of the server of `status`. Only the operator knows the address of a proxy.
 pub(crate) fn remedy_for_unserved(status: &ClusterStatus) -> String {
     let own = status.servers.iter().find(|server| server.id == status.node);
-    let scheme = status.operation.chat_url.as_ref().and_then(|url| url.split_once("://"));
-    let url = match own.zip(scheme).filter(|_| !status.operation.has_proxy) {
-        Some((own, (scheme, _))) => format!("{scheme}://{}/", own.address),
+    let present = status.operation.chat_url.as_ref().and_then(|url| Url::parse(url).ok());
+    let url = match own.zip(present).filter(|_| !status.operation.has_proxy) {
+        Some((own, present)) => format!("{}://{}/", present.scheme(), own.address),
         None => "URL".into(),
     };
     format!(
@@ -107,7 +109,7 @@ pub(crate) fn judge(address: &str, met: Met, status: &ClusterStatus) -> Option<N
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::{Liveness, ServerStatus};
+    use crate::protocol::content::{Liveness, ServerStatus};
 
     #[test]
     fn reserved_names_and_the_loopback_of_another_computer_are_not_tried() {

@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Condition, NamedFinding, Weight, names};
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::certificate::{NameStatus, public_name};
 use crate::domain::input::address::TypedAddress;
 use crate::domain::sight::Sight;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::certificate::{NameStatus, public_name};
 
 /// A certificate that the operator renews is named this long before it expires, as in `deploy/alerts.yml`.
 const NOTICE_MS: u64 = 7 * 86_400_000;

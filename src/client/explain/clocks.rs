@@ -4,9 +4,9 @@ use std::ops::RangeInclusive;
 
 use super::certificates::span;
 use super::{Condition, NamedFinding};
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::operation::ClockJump;
 use crate::domain::timestamp::JUMP_MS;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::operation::ClockJump;
 
 /// The smallest difference between two clocks that is reported, in milliseconds. Asking all servers takes a few seconds, too.
 const CLOCKS_DIFFER_MS: u64 = 60_000;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{Condition, NamedFinding, names};
 use crate::domain::NodeId;
-use crate::domain::content::{ClusterStatus, RoomStatus};
+use crate::protocol::content::{ClusterStatus, RoomStatus};
 
 /// The smallest lag that is reported, in messages: a few are always in transit.
 const LAG: u64 = 50;

@@ -1,7 +1,7 @@
 //! Findings about servers that run with another cluster key, as after a change of the key that a machine has missed. Such a server is not lost.
 
 use super::{Condition, NamedFinding, ServerAnswer};
-use crate::domain::content::ClusterStatus;
+use crate::protocol::content::ClusterStatus;
 
 const REMEDY: &str = "If the cluster key was changed, finish that on the machines that still have the old key: stop the server, run \
     roundtable key seal DATA --key-file NEW --old-key-file OLD, replace its cluster.key, and start it. If this computer has the wrong key, \

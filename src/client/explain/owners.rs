@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Condition, NamedFinding, Weight};
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::operation::Ownership;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::operation::Ownership;
 
 const OWNS_BUCKET: &str = "It owns the bucket for files, so this chat only reads there, deletes nothing, and keeps new files on its disks.";
 const ORDERS: &str = "It orders the certificates, so this chat gets no new ones.";

@@ -2,7 +2,7 @@
 
 use super::{Condition, NamedFinding};
 use crate::domain::ClusterId;
-use crate::domain::content::ClusterStatus;
+use crate::protocol::content::ClusterStatus;
 
 const EXPORT: &str = "The old machines may have messages that the kept chat lacks. To read them, run there: roundtable export DATA_FOLDER --all --html";
 const REJOIN: &str = "To use an old machine again, get a token from the kept chat with roundtable invite --server, and run there: roundtable join TOKEN";

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::servers::has_answered;
 use super::{Condition, NamedFinding, names};
 use crate::domain::NodeId;
-use crate::domain::content::{ClusterStatus, Liveness};
 use crate::domain::input::quantity::size_text;
+use crate::protocol::content::{ClusterStatus, Liveness};
 
 /// What `explain`, `init` and `join` say about two voters.
 pub(crate) const TWO_VOTERS: &str = "With two voters no failure is survived yet: both must run.";

@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::{Condition, NamedFinding, ServerAnswer, names};
-use crate::domain::content::{ClusterStatus, Liveness, ServerStatus, TimeState};
+use crate::domain::NodeId;
 use crate::domain::timestamp::ago;
-use crate::domain::{Cause, NodeId};
+use crate::protocol::Cause;
+use crate::protocol::content::{ClusterStatus, Liveness, ServerStatus, TimeState};
 
 /// A disk is slow if a record has waited this long for it, in milliseconds.
 pub(super) const SLOW_DISK_MS: u64 = 1000;

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Condition, NamedFinding, names};
 use crate::domain::NodeId;
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::mail::MailStatus;
-use crate::domain::content::settings::{NONE, RETENTION, Report, Row, Source, is_of_logins};
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::mail::MailStatus;
+use crate::protocol::content::settings::{NONE, RETENTION, Report, Row, Source, is_of_logins};
 
 /// What `explain` and `init` say about a chat without backups.
 pub(crate) const NO_BACKUPS: &str =

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Condition, NamedFinding, Weight, names};
-use crate::domain::content::ClusterStatus;
+use crate::protocol::content::ClusterStatus;
 
 /// The last sign-ons that a server has refused, newest first.
 pub(super) fn refusals(status: &ClusterStatus) -> impl Iterator<Item = NamedFinding> {

@@ -1,8 +1,8 @@
 //! Findings about the other sites of the chat.
 
 use super::{Condition, NamedFinding};
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::sites::{LinkState, LinkStatus, Standing};
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::sites::{LinkState, LinkStatus, Standing};
 
 /// A link whose lag is longer than this needs attention, in milliseconds.
 const LAG_MS_MAX: u64 = 10_000;

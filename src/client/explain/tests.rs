@@ -1,7 +1,7 @@
 //! Every state that can be described, each by the sentence that a person would want to read.
 
 use super::*;
-use crate::domain::content::{
+use crate::protocol::content::{
     HeldBack, Limit, Liveness, OrderStatus, RoomStatus, ServerStatus, StorageStatus, TimeState,
 };
 
@@ -256,7 +256,7 @@ fn one_still_follows_an_old_leader_and_one_knows_none() {
 fn a_removed_server_is_not_said_to_wait_for_a_leader() {
     for last_leader in ["", "n2"] {
         let mut removed = ordered("n3", last_leader, &ALL, &[], 5);
-        removed.wait_cause = Some(crate::domain::Cause::Removed);
+        removed.wait_cause = Some(crate::protocol::Cause::Removed);
         removed.order.as_mut().unwrap().waits_for = Some("removed".into());
         let said =
             vec![ordered("n1", "n2", &ALL, &[], 5), ordered("n2", "n2", &ALL, &[], 5), removed];
@@ -465,7 +465,7 @@ fn two_disks_of_three_take_no_messages() {
 
 #[test]
 fn a_jump_of_the_clock_needs_action_only_if_it_goes_back() {
-    use crate::domain::content::operation::ClockJump;
+    use crate::protocol::content::operation::ClockJump;
     let (server, day_ms) = ("n2".to_string(), 86_400_000);
     let quiet =
         ClockJump { server, time_ms: 365 * day_ms, former_ms: 9000, ..ClockJump::default() };

@@ -3,8 +3,8 @@
 use jiff::Timestamp;
 
 use super::{Condition, NamedFinding};
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::upgrade::UpgradeStatus;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::upgrade::UpgradeStatus;
 
 /// Until when the upgrade is on trial, what it waits for, and what it holds back.
 pub(crate) fn describe(upgrade: &UpgradeStatus) -> String {

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::servers::{SLOW_DISK_MS, is_removed};
 use super::{Condition, NamedFinding, ServerAnswer, names};
-use crate::domain::content::sites::Standing;
-use crate::domain::content::{ClusterStatus, Liveness, OrderStatus, ServerStatus};
 use crate::domain::{ClusterId, NodeId};
+use crate::protocol::content::sites::Standing;
+use crate::protocol::content::{ClusterStatus, Liveness, OrderStatus, ServerStatus};
 
 /// A server with an empty data folder cannot know that it once had a chat.
 pub(crate) const RECOVER_FROM_BACKUPS: &str = "If a chat has run here, and no server has its data folder any more, restore its backups: roundtable recover (add the --dir of init or join, if there was one)";

@@ -4,60 +4,81 @@ use std::time::{Duration, Instant};
 
 use super::questions::given_up;
 use super::room_view::{Past, RoomView};
-use super::{Effects, Gone, Phase, Request, Resume, Session};
+use super::{Effects, Gone, Phase, Purpose, Resume, Session};
+use crate::client::change::Change;
 use crate::client::event::ClientEvent;
-use crate::domain::content::{ErrorContent, HistoryStart, Joined, Position, Welcome};
 use crate::domain::ids::partner;
 use crate::domain::input::address::TypedAddress;
-use crate::domain::refusal::ErrorReply;
-use crate::domain::{Cause, Kind, Message};
+use crate::protocol::content::{ClientHeartbeat, HistoryStart, Joined, Position, Welcome};
+use crate::protocol::{Cause, Code, Envelope, Event, FromEvent, Message, Post, Refusal, Request};
 
 impl Session {
     /// Handles one message of the server. Unknown messages are ignored: a server of a later version may send them.
-    pub fn on_message(&mut self, msg: &Message, now: Instant) -> Effects {
+    pub fn on_message(&mut self, envelope: Envelope, now: Instant) -> Effects {
         if let Some(silence) = &mut self.silence {
             silence.heard(now);
         }
-        self.chat_clock.heard(msg, now);
-        let settles = matches!(msg.kind(), Kind::Ack | Kind::Error);
-        let answer = settles.then(|| self.passed.take_answer(msg)).flatten();
-        let mut step = answer.map_or_else(|| self.dispatch(msg), |it| Effects::tell([it]));
+        let Some(msg) = self.decode(envelope) else { return Effects::default() };
+        self.chat_clock.heard(&msg, now);
+        let settles = matches!(msg.content, Event::Ack | Event::Error(_));
+        let answer = settles.then(|| self.passed.take_answer(&msg)).flatten();
+        let mut step = answer.map_or_else(|| self.dispatch(msg), |answer| Effects::tell([answer]));
         step.send.extend(self.due_requests());
         step
     }
 
-    fn dispatch(&mut self, msg: &Message) -> Effects {
-        match msg.kind() {
-            Kind::Ack => self.on_ack(msg),
-            Kind::Error => self.on_error(msg),
-            Kind::Chat => self.on_chat(msg),
-            Kind::Delete => self.on_deleted(msg),
-            Kind::History | Kind::Search | Kind::Stats | Kind::Status | Kind::Account => {
-                self.on_answer(msg)
+    /// The event in `envelope`. An answer that cannot be read counts as one without a content, so its request does not wait for ever.
+    fn decode(&self, envelope: Envelope) -> Option<Message<Event>> {
+        let id = &envelope.message_id;
+        let own = self.requests.get(id).map(|(_, request)| request);
+        let request = own.or_else(|| {
+            self.unanswered()
+                .find(|request| request.message_id == *id)
+                .map(|request| &request.content)
+        });
+        let bare = request.map(|_| envelope.carrying(Event::Ack));
+        Event::decode(envelope, request).ok().or(bare)
+    }
+
+    fn dispatch(&mut self, msg: Message<Event>) -> Effects {
+        match &msg.content {
+            Event::Ack | Event::Welcome(_) | Event::Joined(_) => self.on_ack(msg),
+            Event::Error(error) => self.on_error(&msg.message_id, error.clone()),
+            Event::Chat(post) => self.on_chat(&msg, post),
+            Event::Delete => self.on_deleted(&msg),
+            Event::History(_)
+            | Event::Search(_)
+            | Event::Stats(_)
+            | Event::Status(_)
+            | Event::Account(_)
+            | Event::Accounts(_) => self.on_answer(msg),
+            Event::Heartbeat => Effects::send([Message::new(
+                &self.username,
+                Request::Heartbeat(ClientHeartbeat::default()),
+            )]),
+            Event::JoinRoom(_) => {
+                self.on_notice(&msg, |room, name| ClientEvent::MemberJoined { room, name })
             }
-            Kind::Rename => self.on_change(msg),
-            message_type if message_type.rules().is_note => self.on_change(msg),
-            Kind::Heartbeat => Effects::send([Message::of(Kind::Heartbeat, &self.username)]),
-            Kind::JoinRoom => {
-                self.on_notice(msg, |room, name| ClientEvent::MemberJoined { room, name })
+            Event::LeaveRoom(_) => {
+                self.on_notice(&msg, |room, name| ClientEvent::MemberLeft { room, name })
             }
-            Kind::LeaveRoom => {
-                self.on_notice(msg, |room, name| ClientEvent::MemberLeft { room, name })
-            }
+            event if let Some(change) = Change::of(event) => self.on_change(&msg, change),
             _ => self.pass_on(msg),
         }
     }
 
-    fn on_notice(&self, msg: &Message, event: fn(String, String) -> ClientEvent) -> Effects {
+    fn on_notice(&self, msg: &Message<Event>, event: fn(String, String) -> ClientEvent) -> Effects {
         let is_joined = self.rooms.contains_key(&msg.room_id);
         Effects::tell(is_joined.then(|| event(msg.room_id.clone(), msg.sender_id.clone())))
     }
 
-    fn on_chat(&mut self, msg: &Message) -> Effects {
+    fn on_chat(&mut self, msg: &Message<Event>, post: &Post) -> Effects {
         let Some(view) = self.view_of(&msg.room_id) else { return Effects::default() };
         let shown = view.deliver(msg);
         self.merge_clock(msg.position.as_ref());
-        Effects::tell(shown.map(|history| ClientEvent::Delivered(self.delivery(msg, history))))
+        Effects::tell(
+            shown.map(|history| ClientEvent::Delivered(self.delivery(msg, post, history))),
+        )
     }
 
     /// The view of a room or a conversation. `None` if the user has left the room, and a message crossed the LEAVE_ROOM.
@@ -74,7 +95,7 @@ impl Session {
         }
     }
 
-    fn on_ack(&mut self, msg: &Message) -> Effects {
+    fn on_ack(&mut self, msg: Message<Event>) -> Effects {
         if let Some(chat) = self.outstanding.settle(&msg.message_id) {
             self.progressed = true;
             self.full.clear();
@@ -84,27 +105,28 @@ impl Session {
             self.merge_clock(msg.position.as_ref());
             return Effects::tell([ClientEvent::Acked { message_id: chat.message_id }]);
         }
-        match self.requests.remove(&msg.message_id) {
-            Some(Request::Hello) => self.on_welcome(msg),
-            Some(Request::Join(room, past)) => self.on_joined(&room, past, msg),
-            Some(Request::Leave(room)) => Effects::tell([ClientEvent::Left { room }]),
+        match self.take_purpose(&msg.message_id) {
+            // After an invalid welcome, the client tries the next server after a timeout.
+            Some(Purpose::Hello) => {
+                Welcome::from_event(msg.content).map_or_default(|welcome| self.on_welcome(&welcome))
+            }
+            Some(Purpose::Join(room, past)) => self.on_joined(&room, past, msg),
+            Some(Purpose::Leave(room)) => Effects::tell([ClientEvent::Left { room }]),
             _ => Effects::default(),
         }
     }
 
     /// The server accepted the session. Joins every room again, and repeats the unanswered requests.
-    fn on_welcome(&mut self, msg: &Message) -> Effects {
+    fn on_welcome(&mut self, welcome: &Welcome) -> Effects {
         let Phase::Greeting(address) = self.phase.clone() else { return Effects::default() };
-        // Ignore an invalid welcome: the client tries the next server after a timeout.
-        let Ok(welcome) = msg.content.parse::<Welcome>() else { return Effects::default() };
-        if self.identity.is_unproved_by(&welcome) {
+        if self.identity.is_unproved_by(welcome) {
             let design = &welcome.design;
             // Otherwise the user would believe that the name is protected.
             return self.end(format!(
                 "the design {design} of this cluster has no accounts; connect without a password"
             ));
         }
-        self.identity.welcomed(&welcome);
+        self.identity.welcomed(welcome);
         self.chat_clock.set(welcome.log_time);
         if self.private.position().is_none() {
             self.private.moved_to(welcome.position.as_ref());
@@ -128,9 +150,9 @@ impl Session {
             let accept_gap = gaps_accepted && self.behind.contains(&room);
             step.send.extend(self.rejoin(&room, accept_gap));
         }
-        for request in self.requests.values().cloned().collect::<Vec<_>>() {
-            if let Request::Ask(question) = &request {
-                self.requests.retain(|_, other| *other != request);
+        for (purpose, _) in self.requests.values().cloned().collect::<Vec<_>>() {
+            if let Purpose::Ask(question) = &purpose {
+                self.requests.retain(|_, (other, _)| *other != purpose);
                 step.send.push(self.query(question.clone()));
             }
         }
@@ -140,19 +162,19 @@ impl Session {
         step
     }
 
-    fn rejoin(&mut self, room: &str, accept_gap: bool) -> Option<Message> {
+    fn rejoin(&mut self, room: &str, accept_gap: bool) -> Option<Message<Request>> {
         let view = self.rooms.get(room)?;
         let content = view.join_content(accept_gap);
         let past = if view.joined_once { Past::Missed } else { Past::First };
-        let join = self.request(Kind::JoinRoom, Request::Join(room.into(), past));
-        Some(join.in_room(room).with_content(&content))
+        let join = self.request(Request::JoinRoom(content), Purpose::Join(room.into(), past));
+        Some(join.in_room(room))
     }
 
-    fn on_joined(&mut self, room: &str, past: Past, msg: &Message) -> Effects {
+    fn on_joined(&mut self, room: &str, past: Past, msg: Message<Event>) -> Effects {
         let mut step = Effects::default();
         // The user left the room before this answer came.
         let Some(view) = self.rooms.get_mut(room) else { return step };
-        let joined: Joined = msg.content.parse().unwrap_or_default();
+        let joined = Joined::from_event(msg.content).unwrap_or_default();
         view.joined(past, joined.history, msg.position.as_ref());
         let room = room.to_string();
         if let Some(HistoryStart { after, until }) = joined.starts {
@@ -202,53 +224,44 @@ impl Session {
         });
     }
 
-    fn on_error(&mut self, msg: &Message) -> Effects {
-        let error: ErrorContent = msg.content.parse().unwrap_or_else(|_| ErrorContent {
-            code: "UNKNOWN".into(),
-            reason: "the server refused without a reason".into(),
-            retryable: false,
-            retry_after_s: None,
-        });
+    fn on_error(&mut self, id: &str, error: Refusal) -> Effects {
         self.pause = error.retry_after_s.map(Duration::from_secs);
-        if let Some(address) = msg.content.parse().ok().and_then(|reply| successor_in(&reply)) {
+        if let Some(address) = successor_in(&error) {
             self.addresses.learn([address.as_str()]);
         }
-        let request = self.requests.remove(&msg.message_id);
-        match (error.code.as_str(), request) {
-            ("BEHIND", Some(Request::Join(room, _))) => self.on_behind(&room, &error),
-            ("STORAGE_FULL", request) => self.on_full(request, &msg.message_id, error),
-            ("SERVER_STOPPING", _) => {
+        match (&error.code, self.take_purpose(id)) {
+            (Code::Behind, Some(Purpose::Join(room, _))) => self.on_behind(&room, &error),
+            (Code::StorageFull, purpose) => self.on_full(purpose, id, error),
+            (Code::ServerStopping, _) => {
                 self.move_because(&error.reason, |address| format!("{address} is stopping"))
             }
-            ("SESSION_EXPIRED", _) => self.expired(&error),
-            ("PASSWORD_NEEDED", Some(Request::Hello)) if self.identity.says_password_again() => {
+            (Code::SessionExpired, _) => self.expired(&error),
+            (Code::PasswordNeeded, Some(Purpose::Hello)) if self.identity.says_password_again() => {
                 self.change_server(&error.reason)
             }
-            ("HELLO_TIMEOUT", _) => self.change_server(&error.reason),
-            (_, Some(Request::Probe)) => Effects::default(),
-            (_, Some(Request::Ask(question))) if error.retryable && question.is_sent_once() => {
+            (Code::HelloTimeout, _) => self.change_server(&error.reason),
+            (_, Some(Purpose::Probe)) => Effects::default(),
+            (_, Some(Purpose::Ask(question))) if error.retryable && question.is_sent_once() => {
                 let mut step = self.change_server(&error.reason);
-                step.events.push(given_up(msg.message_id.clone(), &error.reason));
+                step.events.push(given_up(id.into(), &error.reason));
                 step
             }
             _ if error.retryable => self.change_server(&error.reason),
-            (code, Some(Request::Hello)) => {
-                self.refusal = code.into();
+            (code, Some(Purpose::Hello)) => {
+                self.refusal = Some(code.clone());
                 self.end(error.reason)
             }
-            (_, Some(request)) => self.on_request_refused(request, &msg.message_id, error),
-            _ if self.outstanding.settle(&msg.message_id).is_some() => {
-                Effects::tell([refused(&msg.message_id, error)])
-            }
-            ("FRAME_TOO_LONG", None) => self.on_frame_too_long(error),
+            (_, Some(purpose)) => self.on_request_refused(purpose, id, error),
+            _ if self.outstanding.settle(id).is_some() => Effects::tell([refused(id, error)]),
+            (Code::FrameTooLong, None) => self.on_frame_too_long(error),
             // The error answers no request of this connection.
-            (_, None) if !msg.message_id.is_empty() => Effects::default(),
+            (_, None) if !id.is_empty() => Effects::default(),
             _ => self.end(error.reason),
         }
     }
 
     /// This server lacks messages that the session has received. Tries the other servers; if none has them, continues without.
-    fn on_behind(&mut self, room: &str, error: &ErrorContent) -> Effects {
+    fn on_behind(&mut self, room: &str, error: &Refusal) -> Effects {
         let Phase::Online(address) = self.phase.clone() else { return Effects::default() };
         self.behind.insert(room.into());
         self.tried.insert(address);
@@ -264,26 +277,26 @@ impl Session {
     }
 
     /// The server's disk is full. Tries the other servers; if all are full, the request is refused.
-    fn on_full(&mut self, request: Option<Request>, id: &str, error: ErrorContent) -> Effects {
+    fn on_full(&mut self, purpose: Option<Purpose>, id: &str, error: Refusal) -> Effects {
         if let Phase::Online(address) = &self.phase {
             self.full.insert(address.clone());
         }
         if self.addresses.iter().any(|address| !self.full.contains(address)) {
             return self.change_server(&error.reason);
         }
-        if let Some(request) = request {
-            return self.on_request_refused(request, id, error);
+        if let Some(purpose) = purpose {
+            return self.on_request_refused(purpose, id, error);
         }
         let _ = self.outstanding.settle(id);
         Effects::tell([refused(id, error)])
     }
 
-    fn on_request_refused(&mut self, request: Request, id: &str, error: ErrorContent) -> Effects {
+    fn on_request_refused(&mut self, purpose: Purpose, id: &str, error: Refusal) -> Effects {
         let mut step = Effects::default();
-        match request {
-            Request::Leave(room) => step.events.push(ClientEvent::Left { room }),
-            Request::Search => step.events.extend(self.on_found(Err(error))),
-            Request::Join(room, past) if past != Past::Again => {
+        match purpose {
+            Purpose::Leave(room) => step.events.push(ClientEvent::Left { room }),
+            Purpose::Search => step.events.extend(self.on_found(Err(error))),
+            Purpose::Join(room, past) if past != Past::Again => {
                 self.rooms.remove(&room);
                 step.events.push(refused(id, error.clone()));
                 // These messages waited for the room, and would wait for ever.
@@ -304,7 +317,7 @@ impl Session {
 
     /// The server does not name the frame that was too long, and closes the connection. Drops the longest message, so
     /// that the others can be sent.
-    fn on_frame_too_long(&mut self, error: ErrorContent) -> Effects {
+    fn on_frame_too_long(&mut self, error: Refusal) -> Effects {
         let Some(id) = self.outstanding.longest_sent().map(|chat| chat.message_id.clone()) else {
             return self.end(error.reason);
         };
@@ -316,14 +329,19 @@ impl Session {
 }
 
 /// The address of the chat that has taken over from the refusing server's, if that is the cause.
-fn successor_in(reply: &ErrorReply) -> Option<String> {
-    let url = reply.site_url.as_deref().filter(|_| reply.cause() == Cause::Superseded)?;
+fn successor_in(reply: &Refusal) -> Option<String> {
+    let url = reply.site_url.as_deref().filter(|_| reply.cause == Cause::Superseded)?;
     TypedAddress::parse(url).ok()?.with_port(Some(443)).ok()
 }
 
-fn refused(message_id: &str, error: ErrorContent) -> ClientEvent {
-    let ErrorContent { code, reason, retryable, .. } = error;
-    ClientEvent::Refused { message_id: message_id.into(), code, reason, retryable }
+fn refused(message_id: &str, error: Refusal) -> ClientEvent {
+    let Refusal { code, reason, retryable, .. } = error;
+    ClientEvent::Refused {
+        message_id: message_id.into(),
+        code: code.to_string(),
+        reason,
+        retryable,
+    }
 }
 
 fn describe(position: &Position) -> String {

@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use crate::domain::{Kind, Message};
+use crate::protocol::{Event, Message};
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ChatClock {
@@ -14,9 +14,9 @@ pub(crate) struct ChatClock {
 
 impl ChatClock {
     /// A HEARTBEAT has a timestamp after the chat's time has jumped.
-    pub(super) fn heard(&mut self, msg: &Message, now: Instant) {
+    pub(super) fn heard(&mut self, msg: &Message<Event>, now: Instant) {
         self.heard_at = Some(now);
-        if msg.kind() == Kind::Heartbeat {
+        if matches!(msg.content, Event::Heartbeat) {
             self.set(msg.timestamp);
         }
     }

@@ -8,34 +8,12 @@
 //! Servers remember a session for a day after its last message. A forgotten session starts anew with another secret,
 //! which is derived from the first one. Messages that the servers may have accepted before are not sent again then.
 
-use std::fmt;
-
-use super::{Effects, Question, Request, Session};
+use super::{Effects, Purpose, Session};
 use crate::client::change::Change;
 use crate::client::event::ClientEvent;
-use crate::domain::content::{ClientJoin, ErrorContent, Welcome};
-use crate::domain::{Message, Secret};
-
-/// The user's password. Its `Debug` output hides it.
-#[derive(Clone, Default, PartialEq, Eq)]
-pub struct Password(String);
-
-impl Password {
-    /// The password `text`.
-    pub fn new(text: impl Into<String>) -> Self {
-        Self(text.into())
-    }
-
-    pub(crate) fn text(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Debug for Password {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("Password(…)")
-    }
-}
+use crate::domain::{Secret, SecretText};
+use crate::protocol::content::{ClientJoin, Rename, Welcome};
+use crate::protocol::{Message, Refusal, Request};
 
 /// How far a session has come with the servers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -54,9 +32,9 @@ pub(super) struct Identity {
     /// The first secret; later ones are derived from it.
     secret: Secret,
     pub(super) life: Life,
-    pub(super) password: Option<Password>,
+    pub(super) password: Option<SecretText>,
     /// The password that the user has chosen, if `password` is an invitation.
-    pub(super) new_password: Option<Password>,
+    pub(super) new_password: Option<SecretText>,
     /// Whether the session has logged in, so that the secret suffices.
     authenticated: bool,
 }
@@ -76,9 +54,7 @@ impl Identity {
     pub(super) fn introduce(&mut self) -> ClientJoin {
         self.life.connections += 1;
         let authenticated = self.authenticated;
-        let text = |password: &Option<Password>| {
-            password.as_ref().filter(|_| !authenticated).map(|password| password.0.clone())
-        };
+        let text = |password: &Option<SecretText>| password.clone().filter(|_| !authenticated);
         ClientJoin {
             secret: Some(match self.life.renewals {
                 0 => self.secret.clone(),
@@ -122,22 +98,24 @@ impl Identity {
 
 impl Session {
     /// Sets the password for the next connections.
-    pub fn set_password(&mut self, password: Option<Password>) {
+    pub fn set_password(&mut self, password: Option<SecretText>) {
         self.identity.password = password;
     }
 
     /// Sets the password that the user has chosen with an invitation.
-    pub(crate) fn set_new_password(&mut self, password: Option<Password>) {
+    pub(crate) fn set_new_password(&mut self, password: Option<SecretText>) {
         self.identity.new_password = password;
     }
 
     /// The servers have forgotten the session, so it starts anew. Messages sent on earlier connections may have been
     /// accepted, and are given up. The others are sent in the new session.
-    pub(super) fn expired(&mut self, error: &ErrorContent) -> Effects {
+    pub(super) fn expired(&mut self, error: &Refusal) -> Effects {
         if let Some(rename) = self.take_unanswered_rename() {
             // Only the answer was lost: the servers know the session under its new name.
             let mut step = self.change_server(&error.reason);
-            step.events.extend(self.on_change(&rename).events);
+            step.events.extend(
+                self.on_change(&Message::new(&self.username, ()), Change::Rename(rename)).events,
+            );
             return step;
         }
         self.identity.renew();
@@ -148,23 +126,21 @@ impl Session {
             "this message may have been delivered already; check, and send it again if not";
         step.events.extend(doubtful.into_iter().map(|chat| ClientEvent::Refused {
             message_id: chat.message_id,
-            code: error.code.clone(),
+            code: error.code.to_string(),
             reason: reason.into(),
             retryable: false,
         }));
         step
     }
 
-    /// The user's request for another name, if there is one without an answer, as the notice that the servers sent.
-    fn take_unanswered_rename(&mut self) -> Option<Message> {
-        let rename = |request: &Request| match request {
-            Request::Ask(Question::Change(_, change @ Change::Rename(_))) => {
-                Some(change.to_parts())
-            }
+    /// Removes the user's request for another name, if there is one without an answer.
+    fn take_unanswered_rename(&mut self) -> Option<Rename> {
+        let rename = |(_, request): &(Purpose, Request)| match request {
+            Request::Rename(rename) => Some(rename.clone()),
             _ => None,
         };
-        let (message_type, content) = self.requests.values().find_map(rename)?;
-        self.requests.retain(|_, request| rename(request).is_none());
-        Some(Message { content, ..Message::of(message_type, &self.username) })
+        let first = self.requests.values().find_map(rename)?;
+        self.requests.retain(|_, pending| rename(pending).is_none());
+        Some(first)
     }
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use crate::domain::ids::partners;
+use crate::protocol::Post;
 
 /// A message of this session that awaits its ACK.
 #[derive(Clone, Debug, PartialEq)]
@@ -12,8 +13,8 @@ pub struct Unacked {
     pub message_id: String,
     /// The room it is sent to.
     pub room: String,
-    /// The text of the message.
-    pub text: String,
+    /// The text of the message, with its tags.
+    pub text: Post,
     /// When the user wrote it.
     pub written: Instant,
     /// Whether it was sent on the current connection.
@@ -85,7 +86,7 @@ impl Outstanding {
     pub(crate) fn take_doubtful(&mut self) -> Vec<Unacked> {
         let doubtful = self.chats.extract_if(.., |_, chat| chat.doubtful);
         let doubtful = doubtful.map(|(_, chat)| chat).collect();
-        self.bytes = self.chats.values().map(|chat| chat.text.len()).sum();
+        self.bytes = self.chats.values().map(|chat| chat.text.source().len()).sum();
         doubtful
     }
 
@@ -96,7 +97,7 @@ impl Outstanding {
             return None;
         }
         let chat = self.chats.remove(&number)?;
-        self.bytes -= chat.text.len();
+        self.bytes -= chat.text.source().len();
         Some(chat)
     }
 
@@ -124,7 +125,7 @@ impl Outstanding {
 
     /// The longest message that was sent on this connection.
     pub(crate) fn longest_sent(&self) -> Option<&Unacked> {
-        self.chats.values().filter(|chat| chat.sent).max_by_key(|chat| chat.text.len())
+        self.chats.values().filter(|chat| chat.sent).max_by_key(|chat| chat.text.source().len())
     }
 
     /// All messages, in order.
@@ -191,7 +192,7 @@ mod tests {
         for strange in ["", "s", "t-1", "s-9", "s-x", "s-01"] {
             assert_eq!(outstanding.settle(strange), None, "{strange:?}");
         }
-        assert_eq!(outstanding.settle("s-2").unwrap().text, "22");
+        assert_eq!(outstanding.settle("s-2").unwrap().text.source(), "22");
         assert_eq!(outstanding.settle("s-2"), None);
         assert_eq!((outstanding.len(), outstanding.bytes()), (2, 2));
     }

@@ -5,16 +5,16 @@
 
 use std::collections::BTreeMap;
 
-use super::{Effects, Request, Session};
+use super::{Effects, Purpose, Session};
 use crate::client::change::Change;
 use crate::client::event::{ClientEvent, Delivery};
 use crate::client::status_query::restricted;
-use crate::domain::content::{
+use crate::protocol::content::webhook::Listed;
+use crate::protocol::content::{
     AccountContent, ClusterStatus, Deletion, HistoryPage, HistoryRequest, HistoryStart, Position,
-    Rename, RoomStatus, Statistics, StatusRequest,
+    Rename, RoomStatus, StatusRequest,
 };
-use crate::domain::webhook::Listed;
-use crate::domain::{Kind, Message};
+use crate::protocol::{Code, Event, Message, Post, Request};
 
 /// A request. It is repeated after a reconnect, unless it could undo a later change.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,7 +59,7 @@ pub(super) const OFFLINE: &str = "there is no connection; try again later";
 pub(super) fn given_up(message_id: String, reason: &str) -> ClientEvent {
     ClientEvent::Refused {
         message_id,
-        code: "NOT_READY".into(),
+        code: Code::NotReady.to_string(),
         reason: reason.into(),
         retryable: false,
     }
@@ -80,51 +80,45 @@ impl Session {
         if !self.is_online() {
             return Effects::tell([given_up(String::new(), OFFLINE)]);
         }
-        let content = restricted(&change);
-        Effects::send([self.query(Question::Account(change)).with_content(&content)])
+        let request = Request::Account(restricted(change.clone()).into());
+        Effects::send([self.request(request, Purpose::Ask(Question::Account(change)))])
     }
 
     /// Builds the message for `question`, with a new id.
-    pub(super) fn query(&mut self, question: Question) -> Message {
-        let request = Request::Ask(question.clone());
-        match question {
+    pub(super) fn query(&mut self, question: Question) -> Message<Request> {
+        let all = StatusRequest::default();
+        let (room, request) = match question.clone() {
+            // No session means this one or, with a password, any session of the user.
             Question::Delete(room, target) => {
-                // `None` means this session or, with a password, any session of the user.
-                let deletion = Deletion { target, ..Deletion::default() };
-                self.request(Kind::Delete, request).in_room(room).with_content(&deletion)
+                (room, Request::Delete(Deletion { target, ..Deletion::default() }))
             }
-            Question::Since(room, since, after) => {
-                let asked = HistoryRequest { since, after, ..HistoryRequest::default() };
-                self.request(Kind::History, request).in_room(room).with_content(&asked)
-            }
-            Question::Last(room, count) => {
-                let asked = HistoryRequest { last: Some(count), ..HistoryRequest::default() };
-                self.request(Kind::History, request).in_room(room).with_content(&asked)
-            }
-            Question::Statistics => self.request(Kind::Stats, request),
-            Question::Account(content) => {
-                self.request(Kind::Account, request).with_content(&content)
-            }
-            Question::Change(room, change) => {
-                let (message_type, content) = change.to_parts();
-                Message { content, ..self.request(message_type, request).in_room(room) }
-            }
-            Question::Members(room) => self.request(Kind::Status, request).in_room(room),
-            Question::Status | Question::Rooms => self.request(Kind::Status, request),
-        }
+            Question::Since(room, since, after) => (
+                room,
+                Request::History(HistoryRequest { since, after, ..HistoryRequest::default() }),
+            ),
+            Question::Last(room, count) => (
+                room,
+                Request::History(HistoryRequest { last: Some(count), ..HistoryRequest::default() }),
+            ),
+            Question::Statistics => (String::new(), Request::Stats(all)),
+            Question::Account(change) => (String::new(), Request::Account(Box::new(change.into()))),
+            Question::Change(room, change) => (room, change.into_request()),
+            Question::Members(room) => (room, Request::Status(all)),
+            Question::Status | Question::Rooms => (String::new(), Request::Status(all)),
+        };
+        self.request(request, Purpose::Ask(question)).in_room(room)
     }
 
     /// Handles the deletion of a message in a room.
-    pub(super) fn on_deleted(&mut self, msg: &Message) -> Effects {
+    pub(super) fn on_deleted(&mut self, msg: &Message<Event>) -> Effects {
         let Some(view) = self.view_of(&msg.room_id) else { return Effects::default() };
         view.deleted(msg);
         let (room, name) = (msg.room_id.clone(), msg.sender_id.clone());
         Effects::tell([ClientEvent::Deleted { room, message_id: msg.message_id.clone(), name }])
     }
 
-    /// Handles a change that this user or another one made.
-    pub(super) fn on_change(&mut self, msg: &Message) -> Effects {
-        let Some(change) = Change::of(msg) else { return Effects::default() };
+    /// Handles the `change` that the sender of `msg` made, who may be this user.
+    pub(super) fn on_change<C>(&mut self, msg: &Message<C>, change: Change) -> Effects {
         if let Some(view) = self.rooms.get_mut(&msg.room_id) {
             view.moved_to(msg.position.as_ref());
         }
@@ -144,63 +138,63 @@ impl Session {
     }
 
     /// Handles the answer to a [`Question`].
-    pub(super) fn on_answer(&mut self, msg: &Message) -> Effects {
-        let mut step = Effects::default();
-        let asked = self.requests.remove(&msg.message_id);
-        if asked == Some(Request::Search) {
-            step.events.extend(self.on_found(Ok(msg.content.parse().unwrap_or_default())));
-        }
-        let Some(Request::Ask(question)) = asked else { return step };
-        match question {
-            Question::Status => {
-                let Ok(status) = msg.content.parse::<ClusterStatus>() else { return step };
-                step.events.push(ClientEvent::Status(Box::new(status)));
+    pub(super) fn on_answer(&mut self, msg: Message<Event>) -> Effects {
+        let question = match (self.take_purpose(&msg.message_id), &msg.content) {
+            (Some(Purpose::Search), Event::Search(page)) => {
+                return Effects::tell(self.on_found(Ok(page.clone())));
             }
-            Question::Rooms => {
-                let Ok(ClusterStatus { rooms, next, .. }) = msg.content.parse() else {
-                    return step;
-                };
+            (Some(Purpose::Ask(question)), _) => question,
+            _ => return Effects::default(),
+        };
+        let mut step = Effects::default();
+        match (question, msg.content) {
+            (Question::Rooms, Event::Status(status)) => {
+                let ClusterStatus { rooms, next, .. } = *status;
                 step.events.push(ClientEvent::Rooms(rooms));
                 if next.is_some() {
-                    let asked = StatusRequest { after: next };
-                    step.send.push(self.query(Question::Rooms).with_content(&asked));
+                    let request = Request::Status(StatusRequest { after: next });
+                    step.send.push(self.request(request, Purpose::Ask(Question::Rooms)));
                 }
             }
-            Question::Members(room) => {
-                let Ok(ClusterStatus { rooms, .. }) = msg.content.parse() else { return step };
-                let found = rooms.into_iter().find(|entry| entry.room_id == room);
+            (Question::Members(room), Event::Status(status)) => {
+                let found = status.rooms.into_iter().find(|entry| entry.room_id == room);
                 let found = found.unwrap_or_default();
                 let notes = notes_of(&found);
                 let RoomStatus { members: names, more_members: more, .. } = found;
                 step.events.push(ClientEvent::Members { room, names, notes, more });
             }
-            Question::Since(room, since, _) => self.on_history(msg, room, Some(since), &mut step),
-            Question::Last(room, _) => self.on_history(msg, room, None, &mut step),
-            Question::Statistics => {
-                let statistics: Statistics = msg.content.parse().unwrap_or_default();
-                step.events.push(ClientEvent::Statistics(Box::new(statistics)));
+            (_, Event::Status(status)) => step.events.push(ClientEvent::Status(status)),
+            (Question::Since(room, since, _), Event::History(page)) => {
+                self.on_history(&page, room, Some(since), &mut step);
             }
-            Question::Account(_) => match msg.content.parse() {
-                Ok(AccountContent::Listed { accounts, next }) => {
-                    step.events.push(ClientEvent::Accounts(accounts));
-                    let Listed { restricted: names, .. } = msg.content.parse().unwrap_or_default();
-                    step.events
-                        .extend((!names.is_empty()).then_some(ClientEvent::Restricted(names)));
-                    if let Some(after) = next {
-                        let list = AccountContent::List { after: Some(after) };
-                        step.send.push(self.query(Question::Account(list)));
-                    }
+            (Question::Last(room, _), Event::History(page)) => {
+                self.on_history(&page, room, None, &mut step);
+            }
+            (_, Event::Stats(statistics)) => {
+                step.events.push(ClientEvent::Statistics(statistics.into()));
+            }
+            (_, Event::Accounts(Listed { accounts, next, restricted: names, .. })) => {
+                step.events.push(ClientEvent::Accounts(accounts));
+                step.events.extend((!names.is_empty()).then_some(ClientEvent::Restricted(names)));
+                if next.is_some() {
+                    step.send
+                        .push(self.query(Question::Account(AccountContent::List { after: next })));
                 }
-                _ => step.events.push(ClientEvent::Managed),
-            },
-            Question::Delete(..) | Question::Change(..) => {}
+            }
+            (_, Event::Account(_)) => step.events.push(ClientEvent::Managed),
+            _ => {}
         }
         step
     }
 
     /// Handles a page of messages: those `since` a time, or the last ones.
-    fn on_history(&mut self, msg: &Message, room: String, since: Option<u64>, step: &mut Effects) {
-        let page: HistoryPage = msg.content.parse().unwrap_or_default();
+    fn on_history(
+        &mut self,
+        page: &HistoryPage,
+        room: String,
+        since: Option<u64>,
+        step: &mut Effects,
+    ) {
         let (count, more) = (page.messages.len(), page.next.is_some());
         if let Some(HistoryStart { after, until }) = page.starts {
             let room = room.clone();
@@ -210,8 +204,10 @@ impl Session {
             Some(_) => ClientEvent::Since { room: room.clone(), count, more },
             None => ClientEvent::History { room: room.clone(), count: count as u32 },
         });
-        let told =
-            page.messages.iter().map(|chat| ClientEvent::Delivered(self.delivery(chat, true)));
+        let told = page
+            .messages
+            .iter()
+            .map(|chat| ClientEvent::Delivered(self.delivery(chat, chat.post(), true)));
         step.events.extend(told);
         if let Some(next) = page.next {
             let since = since.unwrap_or_default();
@@ -219,8 +215,8 @@ impl Session {
         }
     }
 
-    /// The CHAT `msg` as an event for the user.
-    pub(super) fn delivery(&self, msg: &Message, history: bool) -> Delivery {
+    /// The CHAT `msg` with `post`, as an event for the user.
+    pub(super) fn delivery<C>(&self, msg: &Message<C>, post: &Post, history: bool) -> Delivery {
         let own_id = msg.message_id.strip_prefix(&self.id);
         let own = own_id.is_some_and(|rest| rest.starts_with('-'));
         let index = msg.seq.filter(|_| self.has_notices()).map(Position::Sequence);
@@ -228,7 +224,7 @@ impl Session {
             message_id: msg.message_id.clone(),
             room: msg.room_id.clone(),
             sender: msg.sender_id.clone(),
-            text: msg.content.text().into(),
+            text: post.clone(),
             timestamp: msg.timestamp,
             position: index.or_else(|| msg.position.clone()),
             history,

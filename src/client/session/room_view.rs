@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::domain::Message;
-use crate::domain::content::{JoinRoom, Position};
+use crate::protocol::content::{JoinRoom, Position};
+use crate::protocol::{Event, Message};
 
 /// How many shown messages of a room are remembered to detect duplicates. The server detects them independently, by
 /// `content.after`.
@@ -87,7 +87,7 @@ impl RoomView {
     }
 
     /// Handles the DELETE of a message, which may be one of the history messages.
-    pub(crate) fn deleted(&mut self, msg: &Message) {
+    pub(crate) fn deleted(&mut self, msg: &Message<Event>) {
         let (left, past) = self.past;
         self.past.0 = left.saturating_sub(1);
         if left == 0 || past != Past::Again {
@@ -96,7 +96,7 @@ impl RoomView {
     }
 
     /// Handles a delivered CHAT. Returns `Some(history)` if it must be shown, `None` if it is a duplicate.
-    pub(crate) fn deliver(&mut self, chat: &Message) -> Option<bool> {
+    pub(crate) fn deliver(&mut self, chat: &Message<Event>) -> Option<bool> {
         let (left, past) = self.past;
         let of_the_past = left > 0;
         self.past.0 = left.saturating_sub(1);
@@ -126,10 +126,9 @@ impl RoomView {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::Kind;
 
-    fn chat(id: &str, timestamp: u64, position: u64) -> Message {
-        let mut chat = Message::of(Kind::Chat, "bob").with_id(id).in_room("lobby");
+    fn chat(id: &str, timestamp: u64, position: u64) -> Message<Event> {
+        let mut chat = Message::new("bob", Event::Chat("".into())).with_id(id).in_room("lobby");
         chat.timestamp = Some(timestamp);
         chat.position = Some(Position::Sequence(position));
         chat

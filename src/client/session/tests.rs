@@ -8,10 +8,10 @@ mod search;
 
 use super::*;
 use crate::client::event::Delivery;
-use crate::domain::content::{
-    ClusterStatus, ErrorContent, JoinRoom, Joined, Position, RoomStatus, ServerAddress, Welcome,
+use crate::protocol::content::{
+    ClusterStatus, JoinRoom, Joined, Position, RoomStatus, ServerAddress, Welcome,
 };
-use crate::error::RequestError;
+use crate::protocol::{Envelope, Refusal};
 
 /// A session with a clock that the test sets.
 struct Play {
@@ -37,21 +37,21 @@ impl Play {
         play
     }
 
-    fn receive(&mut self, msg: &Message) -> Effects {
-        self.session.on_message(msg, self.now)
+    fn receive(&mut self, msg: &Envelope) -> Effects {
+        self.session.on_message(msg.clone(), self.now)
     }
 
     /// Connects to `address`, which accepts the session.
     fn online(&mut self, address: &str) -> Effects {
         let hello = self.session.on_connected(address, self.now).send.remove(0);
-        assert_eq!(hello.kind(), Kind::ClientJoin);
+        assert_eq!(hello.type_name(), "CLIENT_JOIN");
         let server = ServerAddress { id: "n3".into(), address: "c:1".into() };
         let welcome = Welcome { servers: vec![server], ..Welcome::default() };
         self.receive(&ack(&hello.message_id).with_content(&welcome))
     }
 
-    fn ack_join(&mut self, join: &Message, history: u32) -> Effects {
-        assert_eq!(join.kind(), Kind::JoinRoom);
+    fn ack_join(&mut self, join: &Message<Request>, history: u32) -> Effects {
+        assert_eq!(join.type_name(), "JOIN_ROOM");
         let joined = Joined { history, members: 2, ..Joined::default() };
         self.receive(&ack(&join.message_id).in_room(&join.room_id).with_content(&joined))
     }
@@ -78,23 +78,17 @@ fn fate(step: &Effects) -> &'static str {
     }
 }
 
-fn ack(id: &str) -> Message {
-    Message::of(Kind::Ack, "n1").with_id(id)
+fn ack(id: &str) -> Envelope {
+    Envelope::typed("ACK", "n1").with_id(id)
 }
 
-fn error(id: &str, code: &str, retryable: bool) -> Message {
-    let content = ErrorContent {
-        code: code.into(),
-        reason: format!("{code}!"),
-        retryable,
-        retry_after_s: None,
-    };
-    Message::of(Kind::Error, "n1").with_id(id).with_content(&content)
+fn error(id: &str, code: &str, retryable: bool) -> Envelope {
+    let content = Refusal::new(code.into(), format!("{code}!")).retryable_if(retryable);
+    Envelope::typed("ERROR", "n1").with_id(id).with_content(&content)
 }
 
-fn chat(sender: &str, id: &str, position: u64) -> Message {
-    let mut chat = Message::of(Kind::Chat, sender).with_id(id).in_room("lobby");
-    chat.content = "hi".into();
+fn chat(sender: &str, id: &str, position: u64) -> Envelope {
+    let mut chat = Envelope::typed("CHAT", sender).with_id(id).in_room("lobby").with_content("hi");
     chat.timestamp = Some(position);
     chat.position = Some(Position::Sequence(position));
     chat
@@ -114,12 +108,17 @@ fn own(n: impl std::fmt::Display) -> String {
 }
 
 /// The last parts of the ids of `messages`, without the session.
-fn ids(messages: &[Message]) -> Vec<&str> {
+fn ids(messages: &[Message<Request>]) -> Vec<&str> {
     messages.iter().map(|message| message.message_id.rsplit_once('-').unwrap().1).collect()
 }
 
-fn content(join: &Message) -> JoinRoom {
-    join.content.parse().unwrap()
+fn content(join: &Message<Request>) -> JoinRoom {
+    parsed(join)
+}
+
+/// The content of `request` as a server gets it.
+fn parsed<T: serde::de::DeserializeOwned>(request: &Message<Request>) -> T {
+    request.to_envelope().content.parse().unwrap()
 }
 
 #[test]
@@ -221,33 +220,34 @@ fn what_was_shown_before_a_reconnect_is_not_shown_again() {
 #[test]
 fn a_heartbeat_is_answered_by_one() {
     let mut play = Play::in_lobby();
-    let step = play.receive(&Message::of(Kind::Heartbeat, "n1"));
-    assert_eq!(step.send, [Message::of(Kind::Heartbeat, "alice")]);
+    let step = play.receive(&Envelope::typed("HEARTBEAT", "n1"));
+    let sent: Vec<_> = step.send.iter().map(Message::to_envelope).collect();
+    assert_eq!(sent, [Envelope::typed("HEARTBEAT", "alice")]);
 }
 
 #[test]
 fn members_come_and_go() {
     let mut play = Play::in_lobby();
-    let bob = |kind| Message::of(kind, "bob").in_room("lobby");
+    let bob = |kind| Envelope::typed(kind, "bob").in_room("lobby");
     let (room, name) = ("lobby".to_string(), "bob".to_string());
-    let step = play.receive(&bob(Kind::JoinRoom));
+    let step = play.receive(&bob("JOIN_ROOM"));
     assert_eq!(step.events, [ClientEvent::MemberJoined { room: room.clone(), name: name.clone() }]);
-    let step = play.receive(&bob(Kind::LeaveRoom));
+    let step = play.receive(&bob("LEAVE_ROOM"));
     assert_eq!(step.events, [ClientEvent::MemberLeft { room, name }]);
-    assert_eq!(play.receive(&bob(Kind::JoinRoom).in_room("elsewhere")), Effects::default());
+    assert_eq!(play.receive(&bob("JOIN_ROOM").in_room("elsewhere")), Effects::default());
 }
 
 #[test]
 fn a_stopping_server_is_left_and_a_taken_name_ends_the_session() {
     for (refusal, next) in [
-        (RequestError::ServerStopping, "move"),
-        (RequestError::SlowConsumer { bytes_max: 1 }, "move"),
-        (RequestError::HelloTimeout { seconds: 10, dialled: None }, "move"),
-        (RequestError::SessionMoved { node: "n2".into() }, "end"),
-        (RequestError::WrongCluster { reason: "other".into() }, "end"),
+        (Refusal::server_stopping(), "move"),
+        (Refusal::slow_consumer(1), "move"),
+        (Refusal::hello_timeout(10, None), "move"),
+        (Refusal::session_moved("n2"), "end"),
+        (Refusal::wrong_cluster("other"), "end"),
     ] {
         let mut play = Play::in_lobby();
-        let step = play.receive(&refusal.to_message("n1"));
+        let step = play.receive(&refusal.to_message("n1", "").to_envelope());
         assert_eq!(fate(&step), next, "{refusal}");
         let reason = refusal.to_string();
         let event = match next {
@@ -389,7 +389,7 @@ fn questions_are_answered_and_survive_a_reconnect() {
     play.session.put_question(Question::Members("lobby".into()));
     play.lose();
     let step = play.online("b:1");
-    let it = step.send.iter().find(|msg| msg.kind() == Kind::Status).unwrap();
+    let it = step.send.iter().find(|msg| msg.type_name() == "STATUS").unwrap();
     assert_eq!(it.room_id, "lobby");
     let room = RoomStatus {
         room_id: "lobby".into(),
@@ -406,7 +406,7 @@ fn questions_are_answered_and_survive_a_reconnect() {
         rooms: vec![room],
         ..ClusterStatus::default()
     };
-    let answer = Message::of(Kind::Status, "n1").with_id(&it.message_id).with_content(&status);
+    let answer = Envelope::typed("STATUS", "n1").with_id(&it.message_id).with_content(&status);
     let names = ["alice", "bob"].map(String::from).to_vec();
     let members =
         ClientEvent::Members { room: "lobby".into(), names, notes: BTreeMap::new(), more: 0 };
@@ -418,7 +418,7 @@ fn questions_are_answered_and_survive_a_reconnect() {
 fn leaving_is_told_whether_or_not_a_server_answers() {
     let mut play = Play::in_lobby();
     let leave = play.session.exit_room("lobby").send.remove(0);
-    assert_eq!(leave.kind(), Kind::LeaveRoom);
+    assert_eq!(leave.type_name(), "LEAVE_ROOM");
     let crossed = play.receive(&chat("bob", "b-9", 9));
     assert!(crossed.events.is_empty(), "a message that crossed the LEAVE_ROOM is for nobody");
     let left = ClientEvent::Left { room: "lobby".into() };
@@ -434,7 +434,7 @@ fn leaving_is_told_whether_or_not_a_server_answers() {
 fn a_session_that_leaves_says_so_once_and_is_over() {
     let mut play = Play::in_lobby();
     let step = play.session.quit();
-    assert_eq!(step.send[0].kind(), Kind::ClientLeave);
+    assert_eq!(step.send[0].type_name(), "CLIENT_LEAVE");
     assert!(play.session.is_ended());
     assert_eq!(play.session.quit(), Effects::default());
 }

@@ -25,6 +25,7 @@ const GRAMMAR: &str = "a name has 1 to 32 of the characters a-z 0-9 - _ and begi
 /// assert!(fault.ends_with("such as bob-smith"), "{fault}");
 /// ```
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 #[serde(transparent)]
 pub struct Name(Box<str>);
 

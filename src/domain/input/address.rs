@@ -3,7 +3,7 @@
 use std::net::Ipv6Addr;
 
 use super::{keyword, trim};
-use crate::domain::content::mail::Email;
+use crate::domain::email::Email;
 use crate::domain::host_name::ascii_host;
 
 /// The port of a server, if none is given.

@@ -8,8 +8,10 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use super::trim;
 use crate::domain::checked::Fault;
-use crate::domain::content::resolve::ID_MARK;
 use crate::domain::ids::{Name, NameFault, name_fault, renewed_id};
+
+/// Marks a name as the id of a room, so that no title can stand for it: `id:sales`.
+pub(crate) const ID_MARK: &str = "id:";
 
 /// The name of a user who may exist: `Alice`, `@alice`, or one of version 0.1.
 pub(crate) fn user(text: &str) -> Result<Name, NameFault> {

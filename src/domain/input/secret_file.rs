@@ -1,14 +1,12 @@
 //! Files with secrets, in the forms in which people have them.
 //!
 //! ```text
-//!   KEY          [default]                      export AWS_ACCESS_KEY_ID="KEY"        {"AccessKeyId": "KEY", …}
+//!   KEY          [default]                      export AWS_ACCESS_KEY_ID="KEY"        or the CSV file of AWS's console
 //!   SECRET       aws_access_key_id = KEY        export AWS_SECRET_ACCESS_KEY=…
-//!                aws_secret_access_key = …                                            or the CSV file of AWS's console
+//!                aws_secret_access_key = …
 //! ```
 //!
 //! Promise: a known label, a comment or another value never becomes a part of a secret, and no error quotes the file.
-
-use serde_json::Value;
 
 use super::trim;
 
@@ -42,6 +40,7 @@ pub(crate) struct StoreKeys {
 
 impl StoreKeys {
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
+        check_form(text)?;
         let fields = labelled(text)?;
         let (access, secret, token) = if fields.is_empty() {
             let lines = plain_lines(text);
@@ -101,6 +100,7 @@ const STORE_FORM: &str = "it must have two lines, the access key and the secret 
 ///
 /// A single line that is no labelled secret is the whole secret, because a generated one can look like `XK_QZ=9fj2`.
 pub(crate) fn secret(text: &str) -> Result<String, String> {
+    check_form(text)?;
     let labelled = labelled(text).and_then(|fields| only(&fields, SECRETS));
     match (labelled, &plain_lines(text)[..]) {
         (Ok(Some(secret)), _) => Ok(secret),
@@ -115,6 +115,7 @@ pub(crate) fn secret(text: &str) -> Result<String, String> {
 
 /// The user and the password in `text`.
 pub(crate) fn login(text: &str) -> Result<(String, String), String> {
+    check_form(text)?;
     let fields = labelled(text)?;
     let user = only(&fields, &[Field::User, Field::AccessKey])?;
     match (user, only(&fields, SECRETS)?, &plain_lines(text)[..]) {
@@ -122,6 +123,19 @@ pub(crate) fn login(text: &str) -> Result<(String, String), String> {
         (None, None, [user, password]) => Ok(((*user).into(), (*password).into())),
         _ => Err("it must have two lines, the user and the password".into()),
     }
+}
+
+/// Refuses the forms that would otherwise be taken for a plain secret.
+fn check_form(text: &str) -> Result<(), String> {
+    let is_json = trim(text).strip_prefix('{').is_some_and(|rest| trim(rest).starts_with('"'))
+        && trim(text).ends_with('}');
+    let has_label = |line: &str| line.split_once(": ").and_then(|pair| field_of(pair.0)).is_some();
+    let form = match text.lines().map(trim).any(has_label) {
+        _ if is_json => "is JSON",
+        true => "has the form `label: value`",
+        false => return Ok(()),
+    };
+    Err(format!("it {form}; write only the values, each on its own line, or NAME=\"value\""))
 }
 
 /// The lines of `text` that are neither blank nor comments. A secret may begin with `#`, so a comment needs a space, and a line after it.
@@ -162,12 +176,6 @@ fn field_of(label: &str) -> Option<Field> {
 /// The values in `text` that have a known label. Empty for the plain form.
 fn labelled(text: &str) -> Result<Vec<(Field, String)>, String> {
     let mut fields = Vec::new();
-    if let Ok(object @ Value::Object(_)) = serde_json::from_str(trim(text)) {
-        add_json(&object, &mut fields);
-        return Some(fields)
-            .filter(|fields| !fields.is_empty())
-            .ok_or_else(|| "it is JSON without a known name for a key".into());
-    }
     let lines: Vec<&str> = text.lines().map(trim).filter(|line| !line.is_empty()).collect();
     let columns: Vec<_> =
         lines.first().iter().flat_map(|head| head.split(',')).map(field_of).collect();
@@ -179,10 +187,8 @@ fn labelled(text: &str) -> Result<Vec<(Field, String)>, String> {
         return Ok(cells.filter_map(|(field, cell)| Some(((*field)?, unquoted(cell)))).collect());
     }
     for line in profile(&lines)?.iter().filter(|line| !line.starts_with(['#', ';'])) {
-        let pairs = [line.split_once('='), line.split_once(": ")].into_iter().flatten();
-        let pair = pairs
-            .min_by_key(|(label, _)| label.len())
-            .map(|(label, value)| (field_of(label), unquoted(value)));
+        let pair = line.split_once('=').filter(|(label, _)| !label.contains(": "));
+        let pair = pair.map(|(label, value)| (field_of(label), unquoted(value)));
         if let Some((Some(field), value)) =
             pair.filter(|(_, value)| !value.trim_matches('=').is_empty())
         {
@@ -193,13 +199,6 @@ fn labelled(text: &str) -> Result<Vec<(Field, String)>, String> {
         }
     }
     Ok(fields)
-}
-
-fn add_json(object: &Value, fields: &mut Vec<(Field, String)>) {
-    for (label, value) in object.as_object().into_iter().flatten() {
-        fields.extend(field_of(label).zip(value.as_str().map(String::from)));
-        add_json(value, fields);
-    }
 }
 
 /// The `lines` of the profile `[default]`, or all of them if there is at most one profile.
@@ -254,12 +253,9 @@ mod tests {
             "[other]\naws_access_key_id = A\naws_secret_access_key = B\n[default]\nregion = eu\naws_secret_access_key = se/cret=\naws_access_key_id = KEY",
             "export AWS_ACCESS_KEY_ID=\"KEY\"\n# AWS_SECRET_ACCESS_KEY=old\nexport AWS_SECRET_ACCESS_KEY='se/cret='",
             "$Env:AWS_ACCESS_KEY_ID=\"KEY\"\n$Env:AWS_SECRET_ACCESS_KEY=\"se/cret=\"",
-            "Access Key: KEY\nSecret Key: se/cret=",
             "User name,Password,Access key ID,Secret access key\nchat,console,KEY,se/cret=",
-            r#"{"AccessKey": {"UserName": "chat", "AccessKeyId": "KEY", "SecretAccessKey": "se/cret="}}"#,
             "MINIO_ROOT_USER=KEY\nMINIO_ROOT_PASSWORD=se/cret=",
             "Access key ID,Secret access key\nKEY,se/cret=",
-            r#"{"url": "https://s3.example", "accessKey": "KEY", "secretKey": "se/cret="}"#,
         ] {
             assert_eq!(
                 StoreKeys::parse(text).map(|keys| keys.to_lines()).as_deref(),
@@ -267,9 +263,25 @@ mod tests {
                 "{text}"
             );
         }
-        let of_sts =
-            r#"{"Credentials": {"AccessKeyId": "K", "SecretAccessKey": "S", "SessionToken": "T"}}"#;
+        let of_sts = "aws_access_key_id=K\naws_secret_access_key=S\naws_session_token=T";
         assert_eq!(StoreKeys::parse(of_sts).unwrap().to_lines(), "K\nS\nT");
+    }
+
+    #[test]
+    fn json_and_labels_with_a_colon_are_refused_by_name() {
+        for (text, form) in [
+            (r#"{"AccessKey": {"AccessKeyId": "KEY", "SecretAccessKey": "hidden"}}"#, "JSON"),
+            ("{\n  \"accessKey\": \"KEY\",\n  \"secretKey\": \"hidden\"\n}\n", "JSON"),
+            (r#"{"web":{"client_secret":"hidden"}}"#, "JSON"),
+            ("Access Key: KEY\nSecret Key: hidden", "label: value"),
+            ("password: hidden=1", "label: value"),
+        ] {
+            for refusal in [StoreKeys::parse(text).err(), secret(text).err(), login(text).err()] {
+                let refusal = refusal.expect(text);
+                assert!(refusal.contains(form) && !refusal.contains("hidden"), "{refusal}");
+            }
+        }
+        assert_eq!(secret("PASSWORD=\"pw: 1\"").as_deref(), Ok("pw: 1"));
     }
 
     #[test]
@@ -301,12 +313,7 @@ mod tests {
 
     #[test]
     fn a_password_is_one_line_or_has_a_label() {
-        for text in [
-            "p: w=1\n",
-            "# for mail\np: w=1",
-            "SMTP_USER=chat\nSMTP_PASSWORD=p: w=1",
-            "password: p: w=1",
-        ] {
+        for text in ["p: w=1\n", "# for mail\np: w=1", "SMTP_USER=chat\nSMTP_PASSWORD=p: w=1"] {
             assert_eq!(secret(text).as_deref(), Ok("p: w=1"), "{text}");
         }
         for whole in

@@ -3,19 +3,18 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::json;
 use sha2::{Digest, Sha256};
 
 use super::inbox::{Details, Inbox};
 use super::seats::{Seat, Seats};
 use super::{ApiError, Facts, Server};
-use crate::domain::content::login::SignOn;
-use crate::domain::content::sites::Waiting;
-use crate::domain::content::{Position, Welcome};
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::{ErrorReply, Index, Kind, Message, Secret, Token, TokenId};
+use crate::domain::{Index, Secret, Token, TokenId};
 use crate::network::{Batch, TCPConnection};
+use crate::protocol::content::login::{SessionRequest, SignOn};
+use crate::protocol::content::{ClientHeartbeat, ClientJoin, Position, Welcome, Wishes};
+use crate::protocol::{Body, Event, FromEvent, Message, OptIn, Request};
 
 /// How long a request waits for a seat, for its login, and for an answer. The server itself gives up after 5 s.
 const WAIT_MAX: Duration = Duration::from_secs(20);
@@ -66,9 +65,29 @@ fn digest<const N: usize>(secret: &str, parts: &[&str]) -> [u8; N] {
 }
 
 /// The content of `answer`.
-pub(super) fn content_of<T: DeserializeOwned>(answer: &Message) -> Result<T, ApiError> {
-    let unreadable = |error| ApiError::new("NOT_READY", format!("an unexpected answer: {error}"));
-    answer.content.parse().map_err(unreadable)
+pub(super) fn content_of<T: FromEvent>(answer: Message<Event>) -> Result<T, ApiError> {
+    let type_name = answer.type_name();
+    T::from_event(answer.content)
+        .ok_or_else(|| ApiError::new("NOT_READY", format!("an unexpected answer: {type_name}")))
+}
+
+/// The size of the frame that any other client would send for `request`.
+fn frame_bytes(request: &Message<Request>) -> usize {
+    let fields = [
+        ("message_id", &*request.message_id),
+        ("type", request.type_name()),
+        ("sender_id", &request.sender_id),
+        ("room_id", &request.room_id),
+    ];
+    let present = fields.iter().filter(|(_, text)| !text.is_empty());
+    let outer: usize =
+        present.map(|(name, text)| name.len() + text.len() + r#""":"","#.len()).sum();
+    outer + r#"{"content":}"#.len() + request.content.bytes()
+}
+
+/// The request whose answer comes when the server has applied all that is committed now.
+pub(super) fn latest() -> Request {
+    Request::Heartbeat(ClientHeartbeat { latest: true, screen: None })
 }
 
 impl<'a> Client<'a> {
@@ -113,7 +132,8 @@ impl<'a> Client<'a> {
     /// Waits until this server knows all tokens, for one that it does not know. It refuses a login only after it has caught up.
     pub(super) fn await_accounts(&mut self, token: &Token) -> Result<(), ApiError> {
         self.conn.translate_into_lines(Arc::clone(&self.inbox) as _);
-        let outcome = self.log_in(NOBODY, &json!({ "password": token.reveal() }));
+        let join = ClientJoin { password: Some(token.reveal().into()), ..ClientJoin::default() };
+        let outcome = self.log_in(NOBODY, SessionRequest { join, ..SessionRequest::default() });
         self.log_out();
         match outcome {
             Err(error) if error.code() != "INVALID_TOKEN" => Err(error),
@@ -122,13 +142,17 @@ impl<'a> Client<'a> {
     }
 
     /// Ends its session, and begins the one of a CLIENT_JOIN with this `content`. Returns the index that the server has applied.
-    pub(super) fn log_in(&mut self, name: &str, content: &Value) -> Result<Index, ApiError> {
+    pub(super) fn log_in(
+        &mut self,
+        name: &str,
+        content: SessionRequest,
+    ) -> Result<Index, ApiError> {
+        let join = Message::new(name, Request::ClientJoin(content.into()));
         let deadline = Instant::now() + WAIT_MAX;
         loop {
             self.reopen();
-            let join = Message::of(Kind::ClientJoin, name).with_id(new_id());
-            let error = match self.exchange(&join.with_content(content)) {
-                Ok(welcome) => match content_of::<Welcome>(&welcome)?.position {
+            let error = match self.exchange(join.clone().with_id(new_id())) {
+                Ok(welcome) => match content_of::<Welcome>(welcome)?.position {
                     Some(Position::Sequence(applied)) => return Ok(applied),
                     _ => return Ok(0),
                 },
@@ -162,21 +186,21 @@ impl<'a> Client<'a> {
         }
     }
 
-    /// Passes `msg` to the server, in the way of a frame that was received.
-    pub(super) fn send(&mut self, msg: &Message) -> Result<(), ApiError> {
-        let (frame, most) = (msg.to_frame(), self.facts().frame_bytes_max);
-        if frame.len() > most {
+    /// Passes `request` to the server, if it would fit into a frame.
+    fn send(&mut self, request: Message<Request>) -> Result<(), ApiError> {
+        let most = self.facts().frame_bytes_max;
+        if frame_bytes(&request) > most {
             let reason = format!("as JSON, a message has at most {most} bytes (--frame-bytes-max)");
             return Err(ApiError::new("TOO_LARGE", reason));
         }
         let mut batch = Batch::default();
-        batch.decode(&frame);
+        batch.push_request(request);
         self.server.pass_on(&batch);
         Ok(())
     }
 
     /// Sends `msg`, and waits for its answer.
-    pub(super) fn exchange(&mut self, msg: &Message) -> Result<Message, ApiError> {
+    pub(super) fn exchange(&mut self, msg: Message<Request>) -> Result<Message<Event>, ApiError> {
         let mut mail = self.inbox.0.lock();
         if mail.is_open {
             // Otherwise it is the error that has ended the session.
@@ -196,20 +220,15 @@ impl<'a> Client<'a> {
     }
 
     /// The answer that has come, or why none has.
-    pub(super) fn take_answer(&self) -> Result<Message, ApiError> {
+    pub(super) fn take_answer(&self) -> Result<Message<Event>, ApiError> {
         let answer = self.inbox.0.lock().answer.take();
         match answer {
-            Some(answer) if answer.kind() == Kind::Error => {
-                Err(content_of::<ErrorReply>(&answer)?.into())
-            }
-            Some(answer) if answer.kind() == Kind::Site => {
+            Some(Message { content: Event::Error(refusal), .. }) => Err(refusal.into()),
+            Some(Message { content: Event::Waiting(waiting), message_id, .. }) => {
                 // With a key, a repeat is safe, and gets the id in the end.
-                let code = if KeyedId::parse(&answer.message_id).is_some() {
-                    "NOT_READY"
-                } else {
-                    "WAITING"
-                };
-                Err(ApiError::new(code, content_of::<Waiting>(&answer)?.reason()))
+                let code =
+                    if KeyedId::parse(&message_id).is_some() { "NOT_READY" } else { "WAITING" };
+                Err(ApiError::new(code, waiting.reason()))
             }
             Some(answer) => Ok(answer),
             None if self.is_open() => {
@@ -235,10 +254,18 @@ impl Bot<'_, '_> {
         digest(&self.salt.map_or_else(|| self.token.reveal(), |it| it.to_string()), parts)
     }
 
-    /// What each of its logins has, with the fields in `more`.
-    pub(super) fn login(&self, mut more: Value) -> Value {
-        (more["password"], more["visits"]) = (self.token.reveal().into(), true.into());
-        more
+    /// Its login as a visitor, with further `wishes`. Without a `secret`, the session is a new one.
+    pub(super) fn login(&self, secret: Option<Secret>, wishes: Wishes) -> SessionRequest {
+        let join = ClientJoin {
+            secret,
+            password: Some(self.token.reveal().into()),
+            ..ClientJoin::default()
+        };
+        SessionRequest {
+            join,
+            wishes: Wishes { visits: true, ..wishes },
+            ..SessionRequest::default()
+        }
     }
 
     /// Takes a seat for the rest of the request.
@@ -270,13 +297,18 @@ impl Bot<'_, '_> {
     pub(super) fn log_in(&mut self) -> Result<Index, ApiError> {
         let (number, node) = (self.sit_down()?.1.to_string(), self.client.facts().node.clone());
         let secret = Secret::new(digest(&self.token.reveal(), &["seat", &node, &number]));
-        let content =
-            self.login(json!({ "secret": secret, "accepts": ["UPDATE", "SITE"], "context": true }));
-        self.client.log_in(&self.name, &content)
+        let accepts = vec![OptIn::Update, OptIn::Site];
+        let login =
+            self.login(Some(secret), Wishes { accepts, context: true, ..Wishes::default() });
+        self.client.log_in(&self.name, login)
     }
 
     /// Sends `request`, with a new id unless it has one, and returns its answer.
-    pub(super) fn ask(&mut self, mut request: Message) -> Result<Message, ApiError> {
+    pub(super) fn ask(
+        &mut self,
+        request: impl Into<Message<Request>>,
+    ) -> Result<Message<Event>, ApiError> {
+        let mut request = request.into();
         if request.message_id.is_empty() {
             request.message_id = new_id();
         }
@@ -290,19 +322,26 @@ impl Bot<'_, '_> {
         }
     }
 
+    /// [`ask`](Self::ask) for a request whose answer has a content.
+    pub(super) fn fetch<T: FromEvent>(
+        &mut self,
+        request: impl Into<Message<Request>>,
+    ) -> Result<T, ApiError> {
+        content_of(self.ask(request)?)
+    }
+
     /// Waits until this server has applied all that is committed now.
     pub(super) fn catch_up(&mut self) -> Result<(), ApiError> {
-        let beat = Message::of(Kind::Heartbeat, "").with_id(new_id());
-        self.ask_in_session(&beat.with_content(&json!({ "latest": true }))).map(drop)
+        self.ask_in_session(&latest().with_id(new_id())).map(drop)
     }
 
     /// The session and the id stay the same in all attempts, so a change is applied once.
-    fn ask_in_session(&mut self, request: &Message) -> Result<Message, ApiError> {
+    fn ask_in_session(&mut self, request: &Message<Request>) -> Result<Message<Event>, ApiError> {
         self.sit_down()?;
         let mut attempts = 1..ATTEMPTS;
         loop {
             let login = if self.client.is_open() { Ok(0) } else { self.log_in() };
-            let answer = login.and_then(|_| self.client.exchange(request));
+            let answer = login.and_then(|_| self.client.exchange(request.clone()));
             self.details.append(&mut self.client.inbox.0.lock().details);
             let has_ended = |error: &ApiError| error.code() == "SESSION_ENDED";
             if !answer.as_ref().is_err_and(has_ended) || attempts.next().is_none() {

@@ -6,11 +6,11 @@ use super::bot::Bot;
 use super::call::{Call, must_be_single};
 use super::messages::content;
 use super::{Answer, ApiError};
-use crate::domain::content::bots::{CommandStep, Invocation};
-use crate::domain::content::controls::{Panel, with_panel};
 use crate::domain::input::json::{BODY_VALUES_MAX, parse};
-use crate::domain::{Kind, Message};
 use crate::gateway::web::response::Response;
+use crate::protocol::content::bots::{CommandStep, Invocation};
+use crate::protocol::content::controls::Panel;
+use crate::protocol::{Message, Request};
 use crate::system::text::decode;
 
 /// An empty text only acknowledges the command.
@@ -44,28 +44,22 @@ impl Reply {
     }
 
     /// The requests that answer the command `id`, in order. A public text comes last, so that the person does not wait for the log.
-    pub(super) fn requests(&self, id: &str) -> Result<Vec<Message>, ApiError> {
+    pub(super) fn requests(&self, id: &str) -> Result<Vec<Message<Request>>, ApiError> {
         let unknown = || ApiError::new("NOT_FOUND", "no command has this id");
         let room = Invocation::parse(id).ok_or_else(unknown)?.room_id;
         let text = if self.public { String::new() } else { self.text.clone() };
-        let step = Message::of(Kind::Command, "").with_content(&CommandStep::Reply {
-            id: id.into(),
-            text,
-            replaces: self.replaces,
-        });
-        let chat = (self.public && !self.text.trim().is_empty()).then(|| Message {
-            content: with_panel(&content(&self.text, None, &[]), self.panel.as_deref())
-                .as_str()
-                .into(),
-            ..Message::of(Kind::Chat, "").in_room(room)
-        });
-        Ok([step].into_iter().chain(chat).collect())
+        let step =
+            Request::Command(CommandStep::Reply { id: id.into(), text, replaces: self.replaces });
+        let post = || content(&self.text, None, &[]).with_panel(self.panel.as_deref());
+        let chat = (self.public && !self.text.trim().is_empty())
+            .then(|| Request::Chat(post()).in_room(room));
+        Ok([step.into()].into_iter().chain(chat).collect())
     }
 
     /// Sends those requests.
     pub(super) fn send(&self, bot: &mut Bot, id: &str) -> Result<(), ApiError> {
         for request in self.requests(id)? {
-            let is_private = request.kind() == Kind::Command;
+            let is_private = matches!(request.content, Request::Command(_));
             bot.ask(request).map_err(|error| match error.code() {
                 "NOT_FOUND" if is_private => {
                     ApiError::new("NOT_FOUND", "the person is not a member of this room")

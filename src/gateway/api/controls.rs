@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 
 use super::ApiError;
 use super::call::must_be_among;
-use crate::domain::content::controls::{Control, Panel};
 use crate::gateway::slack_text::{Imported, label_element, of_webhook};
+use crate::protocol::content::controls::{Control, Panel};
 
 const FIELDS: [&str; 9] =
     ["id", "group", "label", "value", "options", "url", "style", "confirm", "line"];

@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
-use crate::domain::{Cause, ErrorReply};
 use crate::gateway::web::response::Response;
+use crate::protocol::{Cause, Code, Refusal};
 
 /// Why a request has failed.
 #[derive(Clone, Debug)]
-pub(super) struct ApiError(ErrorReply);
+pub(super) struct ApiError(Refusal);
 
 const TRY_AGAIN: &str = "Repeat the request, here or at another server. \
     A change may have been made: with an Idempotency-Key, a message is stored once.";
@@ -16,7 +16,7 @@ impl ApiError {
     pub(super) fn new(code: &str, reason: impl Into<String>) -> Self {
         let retryable =
             matches!(code, "NOT_READY" | "SESSION_ENDED" | "TOO_MANY_REQUESTS" | "STORAGE_FULL");
-        Self(ErrorReply::new(code, reason, retryable))
+        Self(Refusal::new(code.into(), reason.into()).retryable_if(retryable))
     }
 
     pub(super) fn invalid(reason: impl Into<String>) -> Self {
@@ -31,7 +31,7 @@ impl ApiError {
     }
 
     pub(super) fn code(&self) -> &str {
-        &self.0.code
+        self.0.code.as_str()
     }
 
     pub(super) fn reason(&self) -> &str {
@@ -39,7 +39,7 @@ impl ApiError {
     }
 
     pub(super) fn cause(&self) -> Cause {
-        self.0.cause()
+        self.0.cause
     }
 
     /// The page of the site that is the account's home, if that is another site.
@@ -98,7 +98,7 @@ impl ApiError {
     }
 
     pub(super) fn to_json(&self) -> Value {
-        let ErrorReply { code, reason, retryable, .. } = &self.0;
+        let Refusal { code, reason, retryable, .. } = &self.0;
         json!({ "code": code, "reason": reason, "remedy": self.meaning().1, "retryable": retryable })
     }
 
@@ -113,22 +113,26 @@ impl ApiError {
     }
 }
 
-impl From<ErrorReply> for ApiError {
-    fn from(mut error: ErrorReply) -> Self {
-        match &*error.code {
-            "WRONG_PASSWORD" | "PASSWORD_NEEDED" | "CHOOSE_PASSWORD" => Self::invalid_token(),
+impl From<Refusal> for ApiError {
+    fn from(mut error: Refusal) -> Self {
+        match error.code {
+            Code::WrongPassword | Code::PasswordNeeded | Code::ChoosePassword => {
+                Self::invalid_token()
+            }
             // A visitor needs no membership.
-            "NOT_A_MEMBER" => {
+            Code::NotAMember => {
                 Self::new("NOT_FOUND", "there is no such room, or this account may not enter it")
             }
-            "SESSION_MOVED" | "SESSION_EXPIRED" | "HELLO_TIMEOUT" | "CLIENT_TIMEOUT" => {
+            Code::SessionMoved
+            | Code::SessionExpired
+            | Code::HelloTimeout
+            | Code::ClientTimeout => {
                 (error.code, error.retryable) = ("SESSION_ENDED".into(), true);
                 Self(error)
             }
             // Other clients would repeat it at once, at the next server.
-            "CHANGE_REFUSED" if error.cause() == Cause::SiteUnavailable => {
-                error.retryable = true;
-                Self(error)
+            Code::ChangeRefused if error.cause == Cause::SiteUnavailable => {
+                Self(error.retryable_if(true))
             }
             _ => Self(error),
         }
@@ -141,7 +145,7 @@ mod tests {
 
     fn refused(reason: &str, cause: &str) -> ApiError {
         let content = json!({ "code": "CHANGE_REFUSED", "reason": reason, "cause": cause });
-        serde_json::from_value::<ErrorReply>(content).unwrap().into()
+        serde_json::from_value::<Refusal>(content).unwrap().into()
     }
 
     #[test]

@@ -19,16 +19,16 @@ use super::bot::Bot;
 use super::call::Call;
 use super::feed::{Command, Feed};
 use super::positions::Positions;
+use super::rooms::entry_to;
 use super::{Answer, ApiError, view};
-use crate::domain::content::Cause;
-use crate::domain::content::bots::{
-    Event, EventPage, EventsRequest, Happening, Invocation, Trigger,
-};
 use crate::domain::ids::partners;
-use crate::domain::{Kind, Message};
 use crate::gateway::web::REQUEST_TIMEOUT;
 use crate::gateway::web::response::Response;
 use crate::network::TCPConnection;
+use crate::protocol::content::Cause;
+use crate::protocol::content::bots::{
+    Event, EventPage, EventsRequest, Happening, Invocation, Trigger,
+};
 
 /// The most rooms that a stream lists. Each is in the id of each event.
 const ROOMS_MAX: usize = 100;
@@ -127,7 +127,7 @@ impl Stream<'_> {
         }
         let rooms = self.has_list.then(|| self.positions.rooms.clone());
         let page =
-            feed.read(&EventsRequest { after: Some(self.positions.others), rooms, joins: false })?;
+            feed.read(EventsRequest { after: Some(self.positions.others), rooms, joins: false })?;
         let mut text = page.map_or_default(|page| self.events_of(page));
         for Command { id, text: words, control, menus } in feed.take_commands() {
             let Some(Invocation { user, trigger, room_id, .. }) = Invocation::parse(&id) else {
@@ -162,8 +162,7 @@ impl Stream<'_> {
     /// Joins the listed rooms, and reads the first page. That has the memberships, so each change after `ready` is an event.
     fn first_text(&mut self, feed: &mut Feed) -> Result<String, ApiError> {
         for room in self.positions.rooms.keys() {
-            let join = Message::of(Kind::JoinRoom, "").in_room(room);
-            feed.ask(join.with_content(&json!({ "history": 0 })))?;
+            feed.ask(entry_to(room))?;
         }
         self.next_text(feed)
     }

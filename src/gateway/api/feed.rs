@@ -9,14 +9,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
-use serde_json::json;
 
 use super::ApiError;
 use super::bot::{Bot, Client, content_of, new_id};
-use crate::domain::content::Kick;
-use crate::domain::content::bots::{CommandStep, EventPage, EventsRequest};
-use crate::domain::content::controls::Control;
-use crate::domain::{Kind, Message};
+use crate::protocol::content::Wishes;
+use crate::protocol::content::bots::{CommandStep, EventPage, EventsRequest};
+use crate::protocol::content::controls::Control;
+use crate::protocol::{Event, Message, OptIn, Request};
 
 /// How long a read waits for the rest of a TLS record.
 const READ_LIMIT: Duration = Duration::from_millis(1);
@@ -58,18 +57,19 @@ impl Pending {
         self.ring();
     }
 
-    pub(super) fn note(&mut self, msg: &Message) {
-        match msg.kind() {
-            Kind::Chat | Kind::Update | Kind::Delete | Kind::Topic => self.has_events = true,
-            Kind::Events if msg.message_id.is_empty() => self.has_events = true,
-            Kind::Command if self.commands.len() < COMMANDS_MAX => {
-                if let Ok(CommandStep::Invoked { id, text, control, menus, .. }) =
-                    msg.content.parse()
-                {
+    pub(super) fn note(&mut self, msg: &Message<Event>) {
+        match &msg.content {
+            Event::Chat(_)
+            | Event::Update(_)
+            | Event::Delete
+            | Event::Topic(_)
+            | Event::MoreEvents => self.has_events = true,
+            Event::Command(step) if self.commands.len() < COMMANDS_MAX => {
+                if let CommandStep::Invoked { id, text, control, menus, .. } = step.clone() {
                     self.commands.push(Command { id, text, control, menus });
                 }
             }
-            Kind::Kick if msg.content.parse().is_ok_and(|kick: Kick| *kick.user == self.user) => {
+            Event::Kick(kick) if *kick.user == self.user => {
                 (self.lost_room, self.has_events) = (Some(msg.room_id.clone()), true);
             }
             _ => return,
@@ -93,10 +93,11 @@ impl<'a, 'b> Feed<'a, 'b> {
             io::pipe().map_err(|error| ApiError::new("NOT_READY", error.to_string()))?;
         bot.client.log_out();
         bot.stand_up();
-        let login = bot.login(json!({ "accepts": ["UPDATE", "SITE", "COMMAND"] }));
+        let accepts = vec![OptIn::Update, OptIn::Site, OptIn::Command];
+        let login = bot.login(None, Wishes { accepts, ..Wishes::default() });
         bot.client.inbox.0.lock().news =
             Some(Pending { user: bot.name.clone(), ..Pending::default() });
-        bot.client.log_in(&bot.name, &login)?;
+        bot.client.log_in(&bot.name, login)?;
         // If this fails, the next read fails, too.
         let _ = bot.client.conn.set_read_timeout(Some(READ_LIMIT));
         Ok(Self {
@@ -108,8 +109,11 @@ impl<'a, 'b> Feed<'a, 'b> {
     }
 
     /// Sends `request` with a new id, and returns its answer.
-    pub(super) fn ask(&mut self, request: Message) -> Result<Message, ApiError> {
-        self.client.exchange(&request.with_id(new_id()))
+    pub(super) fn ask(
+        &mut self,
+        request: impl Into<Message<Request>>,
+    ) -> Result<Message<Event>, ApiError> {
+        self.client.exchange(request.into().with_id(new_id()))
     }
 
     fn with_news<T>(&self, change: impl FnOnce(&mut Pending) -> T) -> T {
@@ -117,13 +121,12 @@ impl<'a, 'b> Feed<'a, 'b> {
     }
 
     /// The next page, if there is news or its time has come.
-    pub(super) fn read(&mut self, asked: &EventsRequest) -> Result<Option<EventPage>, ApiError> {
+    pub(super) fn read(&mut self, asked: EventsRequest) -> Result<Option<EventPage>, ApiError> {
         let has_events = self.with_news(|news| std::mem::take(&mut news.has_events));
         if !has_events && Instant::now() < self.read_at {
             return Ok(None);
         }
-        let page: EventPage =
-            content_of(&self.ask(Message::of(Kind::Events, "").with_content(asked))?)?;
+        let page: EventPage = content_of(self.ask(Request::Events(asked))?)?;
         self.read_at = Instant::now() + self.read_every;
         if page.has_more {
             self.read_again();

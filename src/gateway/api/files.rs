@@ -3,16 +3,16 @@
 use std::fs::File;
 use std::io::{self, Read, Seek};
 
-use super::bot::{Bot, content_of};
+use super::bot::Bot;
 use super::call::{Call, must_be_single, number_of, unread};
 use super::messages::{content, created};
 use super::{Answer, ApiError};
-use crate::domain::content::{FileNumber, FilePath, Upload};
 use crate::domain::ids::partners;
 use crate::domain::input::quantity::size_text;
-use crate::domain::{Kind, Message};
 use crate::gateway::web::request::Length;
 use crate::gateway::web::transfer::Refused;
+use crate::protocol::Request;
+use crate::protocol::content::{FileNumber, FilePath, Upload};
 use crate::storage::location::Location;
 
 /// The error for a transfer that the server has refused.
@@ -73,11 +73,11 @@ pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
         return Err(full());
     }
     let text = caption.filter(|text| !text.trim().is_empty()).unwrap_or_else(|| name.clone());
-    let about = ["file", &room, &name, &size.to_string(), &content(&text, thread, &[])];
+    let caption = content(&text, thread, &[]);
+    let about = ["file", &room, &name, &size.to_string(), caption.source()];
     let key = key.map(|key| bot.keyed(key, &about));
     let upload = Upload { name, size, ..Upload::default() };
-    let FilePath { file, path } =
-        content_of(&bot.ask(Message::of(Kind::Upload, "").with_content(&upload))?)?;
+    let FilePath { file, path } = bot.fetch(Request::Upload(upload))?;
     let bytes: &mut dyn Read = match &mut spooled {
         Some(file) => file,
         None => call.body,
@@ -87,7 +87,7 @@ pub(super) fn upload(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     // A repeat has an earlier message, and that has its own file.
     if !posted.as_ref().is_ok_and(|index| *index > file) {
         // Otherwise the space is free after a day.
-        let _ = bot.ask(Message::of(Kind::CancelUpload, "").with_content(&FileNumber { file }));
+        let _ = bot.ask(Request::CancelUpload(FileNumber { file }));
     }
     Ok(created(&mut bot, &room, posted?, &text))
 }
@@ -96,14 +96,14 @@ pub(super) fn download(call: &mut Call, file: &str) -> Result<Answer, ApiError> 
     let mut bot = call.bot()?;
     let asked = FileNumber { file: number_of("id", file)? };
     bot.catch_up()?;
-    let answer = bot.ask(Message::of(Kind::Download, "").with_content(&asked));
-    let answer = answer.map_err(|error| match error.code() {
+    let answer = bot.fetch(Request::Download(asked));
+    let FilePath { path, .. } = answer.map_err(|error| match error.code() {
         "CHANGE_REFUSED" => {
             ApiError::new("NOT_FOUND", "no message that you may read has this file")
         }
         _ => error,
     })?;
-    let FilePath { path, .. } = content_of(&answer)?;
+
     bot.stand_up();
     bot.client.server.files().download(&path).map(Answer::File).map_err(refused)
 }

@@ -14,7 +14,7 @@ fn malformed(reason: &str) -> io::Error {
 }
 
 /// The parameter `name` of a header's `value`, without its quotation marks. A semicolon within these marks ends nothing.
-fn parameter<'a>(value: &'a str, name: &str) -> Option<&'a str> {
+pub(super) fn parameter<'a>(value: &'a str, name: &str) -> Option<&'a str> {
     let mut is_quoted = false;
     let pairs = value.split(|character| {
         is_quoted ^= character == '"';

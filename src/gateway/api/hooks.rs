@@ -1,4 +1,4 @@
-//! Incoming [webhooks](crate::domain::webhook) in Slack's format.
+//! Incoming [webhooks](crate::protocol::content::webhook) in Slack's format.
 //!
 //! ```text
 //!   POST /hooks/NAME/SECRET    {"text":"*done*"}  or  payload=%7B%22text…    ──▶    200 ok
@@ -6,10 +6,9 @@
 //!
 //! Tools compare the answer with Slack's words, so an error is one such word, too. The header `Roundtable-Reason` explains it.
 
-mod loose;
-
 use std::collections::BTreeSet;
 
+use encoding_rs::{Encoding, UTF_8};
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
@@ -17,15 +16,15 @@ use super::bot::Bot;
 use super::call::Call;
 use super::{Answer, ApiError, form, mentions, slack_ids};
 use crate::domain::Token;
-use crate::domain::content::reach::Missed;
 use crate::domain::input::json::{self, BODY_VALUES_MAX};
 use crate::domain::mentions::exact::without_marks;
 use crate::domain::shown_names::key_of;
-use crate::domain::webhook::PREFIX;
 use crate::gateway::slack_text;
 use crate::gateway::slack_text::{Imported, SlackId};
 use crate::gateway::web::response::Response;
-use crate::system::text::decode;
+use crate::protocol::content::reach::Missed;
+use crate::protocol::content::webhook::PREFIX;
+use crate::system::text::decode_as;
 
 /// How many parts of a form are searched for the payload.
 const FIELDS_MAX: usize = 100;
@@ -86,7 +85,7 @@ fn post(call: &mut Call) -> Result<Vec<Missed>, ApiError> {
     // A repeat has the same key, even if its names have got other marks.
     let plain = without_marks(&text);
     let key = key.map(|key| bot.keyed(key, &["message", &room, plain.as_ref().unwrap_or(&text)]));
-    bot.post(&room, &text, key)?;
+    bot.post(&room, &text.as_str().into(), key)?;
     Ok(bot.missed_by(&text, &room))
 }
 
@@ -120,19 +119,22 @@ fn payload_with_names(bot: &Bot, body: Vec<u8>, content_type: &str) -> Result<Pa
     if imported.is_empty() { Ok(payload) } else { parse(imported) }
 }
 
-/// The payload in `body`. Its media type is ignored: `curl -d` calls JSON a form.
+/// The payload in `body`. Of its media type only the parameters count: `curl -d` calls JSON a form.
 pub(super) fn parse_payload(
     (body, content_type): (&[u8], &str),
     imported: &Imported,
 ) -> Result<Payload, ApiError> {
-    let body = decode(body).unwrap_or_else(|_| loose::text(body));
+    let charset = form::parameter(content_type, "charset");
+    let encoding = charset.and_then(|label| Encoding::for_label(label.as_bytes())).unwrap_or(UTF_8);
+    let body = text_in(encoding, body)?;
     let fields = form::fields(&body, content_type, FIELDS_MAX).unwrap_or_default();
     let part = fields.iter().find(|(name, _)| name == "payload").map(|(_, payload)| &**payload);
     // Scripts do not always encode their form.
     let unencoded = parse(body.strip_prefix("payload=").or(part).unwrap_or(&body));
     let payload = unencoded.or_else(|error| {
         let value = body.split('&').find_map(|it| it.strip_prefix("payload=")).ok_or(error)?;
-        parse(&loose::text(&percent_decode_str(&value.replace('+', " ")).collect::<Vec<_>>()))
+        let bytes: Vec<u8> = percent_decode_str(&value.replace('+', " ")).collect();
+        parse(&text_in(encoding.output_encoding(), &bytes)?)
     })?;
     if !payload["thread_ts"].is_null() && payload["thread_ts"] != "" {
         return Err(ApiError::invalid("a webhook cannot post into a thread; use chat.postMessage"));
@@ -148,9 +150,16 @@ pub(super) fn parse_payload(
     Ok(Payload { text, channel, unknown })
 }
 
-/// The object in `json`, which may be [loose].
+fn text_in(encoding: &'static Encoding, bytes: &[u8]) -> Result<String, ApiError> {
+    decode_as(encoding, bytes).map_err(|_| {
+        let remedy = "send UTF-8, or name the charset in Content-Type";
+        ApiError::invalid(format!("the body is no text in {}; {remedy}", encoding.name()))
+    })
+}
+
+/// The object in `json`. Scripts write it by hand, so it may be JSON5.
 fn parse(json: &str) -> Result<Value, ApiError> {
-    match json::parse(loose::strict(json).as_bytes(), BODY_VALUES_MAX) {
+    match json::parse_json5(json.as_bytes(), BODY_VALUES_MAX) {
         Ok(object @ Value::Object(_)) => Ok(object),
         Ok(_) => Err(ApiError::invalid("the payload is no object")),
         Err(error) => {
@@ -166,7 +175,7 @@ mod tests {
     fn text_of(body: &[u8]) -> Result<String, ApiError> {
         Ok(parse_payload((body, ""), &Imported::new())?.text)
     }
-    use crate::system::text::tests::as_saved;
+    use crate::system::text::tests::{as_saved, as_utf16};
 
     #[test]
     fn half_an_emoji_is_replaced() {
@@ -175,12 +184,10 @@ mod tests {
 
     #[test]
     fn what_scripts_make_of_json_is_read() {
-        let table: [(&[u8], &str); 6] = [
-            (br#"{'text': 'it\'s "done"', 'mrkdwn': True, 'icon': None}"#, "it's \"done\""),
+        let table: [(&[u8], &str); 4] = [
+            (br#"{'text': 'it\'s "done"', 'mrkdwn': true, 'icon': null}"#, "it's \"done\""),
             (br#"{text: "it's, }", n: -1e3, blocks: [],}"#, "it's, }"),
-            (br#"{"text": "C:\Data\users \u00e9"}"#, "C:\\Data\\users é"),
-            (b"{\"text\": \"f\xfcr 5 \x80\"}", "für 5 €"),
-            (b"payload=%7B%22text%22%3A%22f%FCr%22%7D", "für"),
+            (br#"{"text": "C:\\Data\/\u00e9 \ud83d\ude42"}"#, "C:\\Data/é 🙂"),
             (b"{\"text\": \"\x1b[31mred\"}", "\x1b[31mred"),
         ];
         for (body, text) in table {
@@ -189,10 +196,40 @@ mod tests {
     }
 
     #[test]
+    fn what_is_no_json5_is_refused() {
+        for body in [
+            "{'text': 'a', 'mrkdwn': True}",
+            "{'text': 'a', 'icon': None}",
+            r#"{"text": "C:\Data\users"}"#,
+            "{\"text\": \"a\nb\"}",
+        ] {
+            let refusal = text_of(body.as_bytes()).unwrap_err();
+            assert_eq!(refusal.status(), 400, "{body}");
+            assert!(refusal.reason().starts_with("the payload cannot be read as JSON"), "{body}");
+        }
+    }
+
+    #[test]
+    fn another_encoding_than_utf_8_must_be_declared() {
+        let [unmarked, _] = as_utf16(r#"{"text": "für 5 €"}"#);
+        let table: [(&[u8], &str); 3] = [
+            (b"{\"text\": \"f\xfcr 5 \x80\"}", "application/json; charset=windows-1252"),
+            (b"payload=%7B%22text%22%3A%22f%FCr+5+%80%22%7D", "a/b;Charset=\"ISO-8859-1\""),
+            (&unmarked, "application/json; charset=utf-16le"),
+        ];
+        for (body, content_type) in table {
+            let payload = parse_payload((body, content_type), &Imported::new()).unwrap();
+            assert_eq!(payload.text, "für 5 €");
+            let refusal = text_of(body).unwrap_err();
+            assert_eq!(refusal.status(), 400, "{content_type}");
+            assert!(refusal.reason().starts_with("the body is no text in UTF-8"), "{content_type}");
+        }
+    }
+
+    #[test]
     fn a_payload_is_json_or_a_form() {
         let bodies = [
             "{\n\t\"text\": \"*a* + b & \\\"100%\\\"\\n\\u0001c\", \"channel\": \"#other\"}\n",
-            "{\"text\": \"*a* + b & \\\"100%\\\"\nc\"}",
             r#"payload={"text": "*a* + b & \"100%\"\nc"}"#,
             "x=1&payload=%7B%22text%22%3A+%22*a*+%2B+b+%26+%5C%22100%25%5C%22%5Cnc%22%7D",
         ];

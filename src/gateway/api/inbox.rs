@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 
 use super::feed::Pending;
-use crate::domain::content::Update;
-use crate::domain::{Index, Kind, Message, RequestError};
+use crate::domain::Index;
 use crate::network::frames::Blocks;
 use crate::network::translator::{Translated, Translator};
+use crate::protocol::content::Update;
+use crate::protocol::{Event, Message, Refusal};
 
 /// The details of messages, by their indexes.
 pub(super) type Details = BTreeMap<Index, Update>;
@@ -22,7 +23,7 @@ pub(super) struct Mail {
     /// The id of the request that waits. Empty if there is none.
     pub(super) awaited: String,
     /// Its answer, or the error that has ended the session.
-    pub(super) answer: Option<Message>,
+    pub(super) answer: Option<Message<Event>>,
     /// What came before that answer.
     pub(super) details: Details,
     /// Whether the server knows the connection.
@@ -32,41 +33,40 @@ pub(super) struct Mail {
 }
 
 impl Translator for Inbox {
-    fn translate(&self, message: &[u8], _: &mut dyn FnMut(&[u8])) -> bool {
+    fn translate(&self, event: Message<Event>, _: &mut dyn FnMut(&[u8])) -> bool {
         let mut mail = self.0.lock();
         if mail.awaited.is_empty() && mail.news.is_none() {
             return false;
         }
-        let Ok(msg) = Message::decode(message) else { return false };
-        mail.news.iter_mut().for_each(|news| news.note(&msg));
-        let is_answer = match msg.kind() {
-            _ if msg.kind() == Kind::Update => {
+        mail.news.iter_mut().for_each(|news| news.note(&event));
+        let is_answer = match event.content {
+            Event::Update(update) => {
                 if mail.news.is_none() {
-                    mail.details.extend(msg.seq.zip(msg.content.parse().ok()));
+                    mail.details.extend(event.seq.zip(Some(*update)));
                 }
-                false
+                return false;
             }
-            Kind::Error if msg.message_id.is_empty() => true,
+            Event::Error(_) if event.message_id.is_empty() => true,
             // The copy of its own message has the id of the request.
-            Kind::Chat => false,
-            _ => !mail.awaited.is_empty() && msg.message_id == mail.awaited,
+            Event::Chat(_) => false,
+            _ => !mail.awaited.is_empty() && event.message_id == mail.awaited,
         };
         if is_answer {
-            mail.answer.get_or_insert(msg);
+            mail.answer.get_or_insert(event);
         }
         is_answer
     }
 
-    fn translate_all(&self, messages: &mut Blocks, send: &mut dyn FnMut(Translated)) -> bool {
-        let mut is_awaited = false;
-        for message in messages.bodies() {
-            is_awaited |= self.translate(message, &mut |line| send(Translated::Line(line)));
+    /// With a replicated log, no answer is among these messages. So only a feed needs them.
+    fn translate_all(&self, messages: &mut Blocks, _: &mut dyn FnMut(Translated)) -> bool {
+        if let Some(news) = &mut self.0.lock().news {
+            messages.notices().iter().for_each(|notice| news.note(notice));
         }
-        is_awaited
+        false
     }
 
     /// Nothing: the last event may be cut, and a client must not take it for complete.
-    fn last_words(&self, _: &RequestError) -> Vec<u8> {
+    fn last_words(&self, _: &Refusal) -> Vec<u8> {
         b":".into()
     }
 

@@ -2,8 +2,8 @@
 
 use super::ApiError;
 use super::bot::{Client, new_id};
-use crate::domain::content::login::SignOn;
-use crate::domain::{Kind, Message};
+use crate::protocol::Request;
+use crate::protocol::content::login::SignOn;
 
 /// The request that exchanges `bearer`, if that has the three parts of a JWT.
 pub(super) fn request_for(bearer: &str) -> Option<SignOn> {
@@ -14,8 +14,7 @@ impl Client<'_> {
     /// Waits until the token of `jwt` is valid.
     pub(super) fn sign_on(&mut self, jwt: &SignOn) -> Result<(), ApiError> {
         self.reopen();
-        let answer =
-            self.exchange(&Message::of(Kind::Login, "").with_id(new_id()).with_content(jwt));
+        let answer = self.exchange(Request::SignOn(jwt.clone().into()).with_id(new_id()));
         self.log_out();
         answer.map(drop).map_err(|error| match error.code() {
             "NOT_ALLOWED" | "INVALID_FIELD" | "CHANGE_REFUSED" => {

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use super::bot::new_id;
 use super::{Answer, ApiError, Call, Response};
-use crate::domain::content::mail::{MailRequest, STOP_PATH};
-use crate::domain::content::settings::Text;
+use crate::domain::SecretText;
+use crate::domain::Token;
 use crate::domain::ids::Name;
-use crate::domain::{Kind, Message, Token};
+use crate::protocol::Request;
+use crate::protocol::content::mail::{MailRequest, STOP_PATH};
 
 /// `rest` is the end of the path: a user name and a secret.
 pub(super) fn stop(call: &mut Call, rest: &str) -> Result<Answer, ApiError> {
@@ -20,11 +21,11 @@ pub(super) fn stop(call: &mut Call, rest: &str) -> Result<Answer, ApiError> {
         return Ok(Response::text(303, page.clone()).with_header("Location", &page).into());
     }
     let path = format!("{STOP_PATH}{name}/{secret}");
-    let (client, request) = (&mut *call.client, MailRequest::Stop { name, secret: Text(secret) });
+    let (client, request) =
+        (&mut *call.client, MailRequest::Stop { name, secret: SecretText(secret) });
     client.conn.translate_into_lines(Arc::clone(&client.inbox) as _);
     client.reopen();
-    let answer =
-        client.exchange(&Message::of(Kind::Mail, "").with_id(new_id()).with_content(&request));
+    let answer = client.exchange(Request::Mail(request).with_id(new_id()));
     client.log_out();
     if let Some(home) = answer.as_ref().err().and_then(ApiError::site_url) {
         let link = format!("{}{path}", home.trim_end_matches('/'));

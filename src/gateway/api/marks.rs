@@ -1,12 +1,11 @@
 //! Pins, saved messages, and the status of the token's account.
 
-use super::bot::content_of;
 use super::call::{Call, number_of};
 use super::messages::{Change, draft_of};
 use super::{Answer, ApiError, json};
-use crate::domain::content::home::{CardChange, Mark, Marking, Pin};
-use crate::domain::content::{HistoryPage, InboxRequest};
-use crate::domain::{Kind, Message};
+use crate::protocol::Request;
+use crate::protocol::content::home::{CardChange, Mark, Marking, Pin};
+use crate::protocol::content::{HistoryPage, InboxRequest};
 
 /// The pins of `room`, or without one the saved messages.
 pub(super) fn list(call: &mut Call, room: Option<&str>) -> Result<Answer, ApiError> {
@@ -14,8 +13,7 @@ pub(super) fn list(call: &mut Call, room: Option<&str>) -> Result<Answer, ApiErr
     let mut bot = call.bot()?;
     let room = room.map(|room| bot.place(room)).transpose()?.unwrap_or_default();
     bot.catch_up()?;
-    let page: HistoryPage =
-        content_of(&bot.ask(Message::of(Kind::Marked, "").in_room(room).with_content(&asked))?)?;
+    let page: HistoryPage = bot.fetch(Request::Marked(asked).in_room(room))?;
     Ok(json(200, &bot.list(&page.messages, page.next)).into())
 }
 
@@ -24,10 +22,8 @@ pub(super) fn set(call: &mut Call, room: &str, id: &str, what: &str) -> Result<A
     let (change, remove) = (Change::of(call)?, call.head.method == "DELETE");
     let (mut bot, index) = (call.bot()?, number_of("id", id)?);
     let request = match what {
-        "pin" => Message::of(Kind::Pin, "").with_content(&Pin { index, remove }),
-        _ => {
-            Message::of(Kind::Mark, "").with_content(&Mark { mark: Marking::Saved, index, remove })
-        }
+        "pin" => Request::Pin(Pin { index, remove }),
+        _ => Request::Mark(Mark { mark: Marking::Saved, index, remove }),
     };
     let request = request.in_room(bot.place(room)?);
     change.make(&mut bot, request, "")
@@ -41,5 +37,5 @@ pub(super) fn status(call: &mut Call) -> Result<Answer, ApiError> {
         draft_of(call, &["text"]).map(|(bot, draft)| (bot, draft.text))?
     };
     let card = CardChange { status: Some(text.clone()), ..CardChange::default() };
-    change.make(&mut bot, Message::of(Kind::Profile, "").with_content(&card), &text)
+    change.make(&mut bot, Request::Profile(card.into()), &text)
 }

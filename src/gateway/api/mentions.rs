@@ -2,11 +2,11 @@
 
 use serde_json::Value;
 
-use super::bot::{Bot, content_of};
-use crate::domain::content::reach::{Missed, Reach, ReachRequest};
+use super::bot::Bot;
 use crate::domain::ids::Name;
 use crate::domain::mentions::exact::with_marks;
 use crate::gateway::web::response::Response;
+use crate::protocol::content::reach::{Missed, Reach, ReachRequest};
 
 /// The longest value of the header, in bytes.
 const HEADER_BYTES_MAX: usize = 2000;
@@ -23,8 +23,9 @@ pub(super) fn exact(text: &str, listed: &Value) -> String {
 impl Bot<'_, '_> {
     /// The mentions in `text` that miss somebody in `room`. The message is stored already, so a failure of this question is no error.
     pub(super) fn missed_by(&mut self, text: &str, room: &str) -> Vec<Missed> {
-        let answer = ReachRequest::message(text, room).and_then(|request| self.ask(request).ok());
-        answer.and_then(|answer| content_of::<Reach>(&answer).ok()).unwrap_or_default().missed
+        let reach =
+            ReachRequest::message(text, room).and_then(|request| self.fetch::<Reach>(request).ok());
+        reach.unwrap_or_default().missed
     }
 }
 

@@ -6,16 +6,18 @@ use super::bot::{Bot, new_id};
 use super::call::{Call, decoded, must_be_among, must_be_single, number_of};
 use super::{Answer, ApiError, json};
 use super::{controls, mentions};
-use crate::domain::content::controls::{Panel, Revision, with_panel};
-use crate::domain::content::resolve::{ID_MARK, Sought};
-use crate::domain::content::{Deletion, React};
+use crate::domain::Index;
 use crate::domain::emoji::as_reaction;
 use crate::domain::ids::{LOBBY, partners};
 use crate::domain::input::json::{BODY_VALUES_MAX, parse};
+use crate::domain::input::name::ID_MARK;
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::{Cause, ChatText, Index, Kind, Message};
 use crate::gateway::web::request::Head;
 use crate::gateway::web::response::Response;
+use crate::protocol::content::controls::{Panel, Revision};
+use crate::protocol::content::resolve::Sought;
+use crate::protocol::content::{Deletion, React, StatusRequest};
+use crate::protocol::{self, Cause, Message, Post, Request};
 use crate::system::text::decode;
 
 /// The fields of a new message.
@@ -108,13 +110,13 @@ pub(super) fn draft_of<'a, 'b>(
 }
 
 /// The content of a CHAT with `text` and `files`. A reply has its root, and whether it also goes to the room.
-pub(super) fn content(text: &str, thread: Option<(Index, bool)>, files: &[Index]) -> String {
-    let in_room = thread.filter(|(_, in_room)| *in_room).map(|_| ChatText::IN_ROOM.into());
-    let thread = thread.map(|(root, _)| format!("+draft/reply={root}"));
-    let numbers = files.iter().map(Index::to_string).collect::<Vec<_>>().join(",");
-    let files = (!files.is_empty()).then(|| format!("+roundtable/files={numbers}"));
-    let tags = thread.into_iter().chain(in_room).chain(files).collect::<Vec<_>>().join(";");
-    ChatText { tags: &tags, text, ..ChatText::default() }.to_string()
+pub(super) fn content(text: &str, thread: Option<(Index, bool)>, files: &[Index]) -> Post {
+    let draft = protocol::Draft::words(text);
+    let draft = match thread {
+        Some((root, in_room)) => draft.replying_to(root, in_room),
+        None => draft,
+    };
+    draft.with_files(files).post()
 }
 
 /// The answer for the message at `index`, which is stored with `text`.
@@ -133,9 +135,9 @@ impl Bot<'_, '_> {
     }
 
     /// Sends a CHAT with `content` to a room that exists, and returns its index when it is acknowledged.
-    fn say(&mut self, room: &str, content: &str, id: &str) -> Result<Index, ApiError> {
-        let chat = Message::of(Kind::Chat, &*self.name).with_id(id).in_room(room);
-        let ack = self.ask(Message { content: content.into(), ..chat })?;
+    fn say(&mut self, room: &str, content: &Post, id: &str) -> Result<Index, ApiError> {
+        let chat = Message::new(&self.name, Request::Chat(content.clone()));
+        let ack = self.ask(chat.with_id(id).in_room(room))?;
         ack.seq
             .ok_or_else(|| ApiError::new("NOT_READY", "the message is stored, but its id is lost"))
     }
@@ -143,7 +145,7 @@ impl Bot<'_, '_> {
     /// Refuses a room that does not exist, or that the bot may not know.
     pub(super) fn must_exist(&mut self, room: &str) -> Result<(), ApiError> {
         // The answer says why the bot may not enter a room.
-        self.ask(Message::of(Kind::Rooms, "").in_room(room))?;
+        self.ask(Request::Rooms(StatusRequest::default()).in_room(room))?;
         if room == LOBBY || self.resolve(Sought::Room, &format!("{ID_MARK}{room}"))?.is_some() {
             return Ok(());
         }
@@ -155,7 +157,7 @@ impl Bot<'_, '_> {
     pub(super) fn post(
         &mut self,
         room: &str,
-        content: &str,
+        content: &Post,
         key: Option<KeyedId>,
     ) -> Result<Index, ApiError> {
         self.post_with(room, content, || key.map_or_else(new_id, |key| key.with(&new_id())))
@@ -165,7 +167,7 @@ impl Bot<'_, '_> {
     pub(super) fn post_with(
         &mut self,
         room: &str,
-        content: &str,
+        content: &Post,
         new_id: impl Fn() -> String,
     ) -> Result<Index, ApiError> {
         match self.say(room, content, &new_id()) {
@@ -178,9 +180,9 @@ impl Bot<'_, '_> {
     }
 
     /// The request that deletes the message with this index and id.
-    pub(super) fn deletion(room: &str, index: Index, message_id: String) -> Message {
+    pub(super) fn deletion(room: &str, index: Index, message_id: String) -> Message<Request> {
         let deletion = Deletion { target: message_id, session: None, index: Some(index) };
-        Message::of(Kind::Delete, "").in_room(room).with_content(&deletion)
+        Request::Delete(deletion).in_room(room)
     }
 }
 
@@ -193,8 +195,8 @@ pub(super) fn post(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let room = bot.place(room)?;
     let thread = draft.thread.or(thread);
     let content = content(&draft.text, thread.map(|root| (root, draft.in_room)), &[]);
-    let content = with_panel(&content, draft.panel.as_deref());
-    let key = key.map(|key| bot.keyed(key, &["message", &room, &content]));
+    let content = content.with_panel(draft.panel.as_deref());
+    let key = key.map(|key| bot.keyed(key, &["message", &room, content.source()]));
     let index = bot.post(&room, &content, key)?;
     Ok(created(&mut bot, &room, index, &draft.text))
 }
@@ -214,7 +216,7 @@ impl<'a> Change<'a> {
     pub(super) fn write(
         &self,
         bot: &mut Bot,
-        request: Message,
+        request: Message<Request>,
         text: &str,
         words: &str,
     ) -> Result<Answer, ApiError> {
@@ -228,7 +230,7 @@ impl<'a> Change<'a> {
     pub(super) fn make(
         &self,
         bot: &mut Bot,
-        request: Message,
+        request: impl Into<Message<Request>>,
         text: &str,
     ) -> Result<Answer, ApiError> {
         // A server that was suspended or cut off waits here, and then finds that the client has gone on elsewhere.
@@ -236,7 +238,7 @@ impl<'a> Change<'a> {
         if self.head.is_new && bot.client.conn.is_abandoned() {
             return Err(ApiError::new("NOT_READY", "the client has closed the connection"));
         }
-        let path = decoded(&self.head.request.path)?;
+        let (request, path) = (request.into(), decoded(&self.head.request.path)?);
         let mut send = |scope: &[&str]| {
             let keyed = self.key.map(|key| KeyedId {
                 key: bot.digest(&[&["key", key, &self.head.method], scope].concat()),
@@ -256,16 +258,11 @@ impl<'a> Change<'a> {
 pub(super) fn edit(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
     let change = Change::of(call)?;
     let (mut bot, Draft { text, panel, .. }) = draft_of(call, &["text", "mentions", "controls"])?;
-    let request = Message::of(Kind::Edit, "").in_room(bot.place(room)?);
-    let whole = with_panel(&text, panel.as_deref());
-    let edit = Revision {
-        index: number_of("id", id)?,
-        text,
-        panel,
-        remove_preview: false,
-        link_preview: None,
-    };
-    change.write(&mut bot, request.with_content(&edit), &whole, &edit.text)
+    let room = bot.place(room)?;
+    let whole = Post::from(text.as_str()).with_panel(panel.as_deref());
+    let edit =
+        Revision { index: number_of("id", id)?, text: text.clone(), panel, ..Revision::default() };
+    change.write(&mut bot, Request::Edit(edit).in_room(room), whole.source(), &text)
 }
 
 pub(super) fn delete(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
@@ -298,9 +295,9 @@ pub(super) fn react(
     let known = as_reaction(emoji).or_else(|| as_reaction(&format!(":{emoji}:")));
     let unknown = || ApiError::new("UNKNOWN_EMOJI", "there is no such emoji");
     let react = React { index: number_of("id", id)?, emoji: known.ok_or_else(unknown)?, remove };
-    let request = Message::of(Kind::React, "").in_room(bot.place(room)?);
+    let request = Request::React(react).in_room(bot.place(room)?);
     change
-        .make(&mut bot, request.with_content(&react), "")
+        .make(&mut bot, request, "")
         .map_err(|error| if error.cause() == Cause::UnknownEmoji { unknown() } else { error })
 }
 

@@ -1,12 +1,13 @@
 //! The rooms and people in a path. A name is an id, a title or a display name, or else an id of Slack's API. One that fits two rooms is
 //! refused, unless it is [marked as an id](ID_MARK).
 
-use super::bot::{Bot, content_of};
+use super::bot::Bot;
 use super::{ApiError, slack_ids};
-use crate::domain::content::resolve::{ID_MARK, Prefer, Resolve, Resolved, Sought};
 use crate::domain::ids::{Name, conversation, partner};
+use crate::domain::input::name::ID_MARK;
 use crate::domain::shown_names::key_of;
 use crate::gateway::slack_text::SlackId;
+use crate::protocol::content::resolve::{Prefer, Resolve, Resolved, Sought};
 
 impl Bot<'_, '_> {
     /// The room that `text` means, which may not exist yet.
@@ -68,7 +69,7 @@ impl Bot<'_, '_> {
     ) -> Result<Option<String>, ApiError> {
         // The name may just have been given at another server.
         self.catch_up()?;
-        let found: Resolved = content_of(&self.ask(Resolve::one(of, text, prefer))?)?;
+        let found: Resolved = self.fetch(Resolve::one(of, text, prefer))?;
         let found = found.only(text).map_err(|reason| ApiError::new("INVALID_NAME", reason))?;
         Ok(found.or_else(|| self.name_at_slack(of, text)))
     }

@@ -2,27 +2,26 @@
 
 use serde_json::{Value, json};
 
-use super::bot::{Bot, content_of};
+use super::bot::Bot;
 use super::call::Call;
 use super::{Answer, ApiError, json};
-use crate::domain::content::membership::Listing;
-use crate::domain::content::resolve::Sought;
-use crate::domain::content::{People, PeopleRequest, Person};
-use crate::domain::{Kind, Message};
+use crate::protocol::Request;
+use crate::protocol::content::membership::Listing;
+use crate::protocol::content::resolve::Sought;
+use crate::protocol::content::{People, PeopleRequest, Person};
 
 impl Bot<'_, '_> {
     /// The account with this user name or display name.
     pub(super) fn person(&mut self, text: &str) -> Result<Person, ApiError> {
         let name = self.resolve(Sought::Person, text.strip_prefix('@').unwrap_or(text))?;
         let asked = PeopleRequest { names: Some(Vec::from_iter(name)), after: None };
-        let mut found: People =
-            content_of(&self.ask(Message::of(Kind::People, "").with_content(&asked))?)?;
+        let mut found: People = self.fetch(Request::People(asked))?;
         found.people.pop().ok_or_else(|| ApiError::new("UNKNOWN_USER", "there is no such account"))
     }
 
     /// One page of accounts.
-    pub(super) fn people(&mut self, asked: &Listing) -> Result<People, ApiError> {
-        content_of(&self.ask(Message::of(Kind::Roster, "").with_content(asked))?)
+    pub(super) fn people(&mut self, asked: Listing) -> Result<People, ApiError> {
+        self.fetch(Request::Roster(asked))
     }
 }
 
@@ -49,7 +48,7 @@ pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
     let mut bot = call.bot()?;
     bot.catch_up()?;
     let asked = Listing { query: query.unwrap_or_default(), after: after.unwrap_or_default() };
-    let People { people, next, .. } = bot.people(&asked)?;
+    let People { people, next, .. } = bot.people(asked)?;
     Ok(json(200, &json!({ "people": people.iter().map(view).collect::<Vec<_>>(), "next": next }))
         .into())
 }

@@ -4,13 +4,14 @@ use std::collections::VecDeque;
 
 use serde_json::{Value, json};
 
-use super::bot::{Bot, content_of};
+use super::bot::Bot;
 use super::call::{Call, number_of};
 use super::{Answer, ApiError, json, view};
-use crate::domain::content::{
-    HistoryPage, HistoryRequest, SearchPage, SearchRequest, ThreadRequest,
+use crate::domain::Index;
+use crate::protocol::content::{
+    HistoryPage, HistoryRequest, SearchPage, SearchRequest, StatusRequest, ThreadRequest,
 };
-use crate::domain::{Index, Kind, Message};
+use crate::protocol::{Message, Request};
 
 /// The messages of an answer, unless the request says how many.
 const LIMIT_DEFAULT: u64 = 50;
@@ -24,7 +25,7 @@ impl Bot<'_, '_> {
         room: &str,
         asked: &HistoryRequest,
     ) -> Result<HistoryPage, ApiError> {
-        content_of(&self.ask(Message::of(Kind::History, "").in_room(room).with_content(asked))?)
+        self.fetch(Request::History(asked.clone()).in_room(room))
     }
 
     /// Up to `limit` messages between two indexes, the oldest first, and whether there are more. Without `after` they are the last ones.
@@ -72,7 +73,7 @@ impl Bot<'_, '_> {
             &HistoryRequest { before: Some(0), last: Some(1), ..HistoryRequest::default() },
         ) {
             Err(error) if error.code() == "NOT_FOUND" => {
-                self.ask(Message::of(Kind::Rooms, "").in_room(room)).map(drop)
+                self.ask(Request::Rooms(StatusRequest::default()).in_room(room)).map(drop)
             }
             page => page.map(drop),
         }
@@ -117,9 +118,9 @@ pub(super) fn history(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
 pub(super) fn thread(call: &mut Call, room: &str, id: &str) -> Result<Answer, ApiError> {
     let after = call.number("after")?;
     let mut bot = call.bot()?;
-    let request = Message::of(Kind::Thread, "").in_room(bot.place(room)?);
+    let room = bot.place(room)?;
     let asked = ThreadRequest { index: number_of("id", id)?, after };
-    let page: HistoryPage = content_of(&bot.ask(request.with_content(&asked))?)?;
+    let page: HistoryPage = bot.fetch(Request::Thread(asked).in_room(room))?;
     Ok(json(200, &bot.list(&page.messages, page.next)).into())
 }
 
@@ -130,8 +131,7 @@ pub(super) fn search(call: &mut Call) -> Result<Answer, ApiError> {
     let exact = similar == Some(false);
     let query = query.ok_or_else(|| ApiError::invalid("the parameter q is missing"))?;
     let asked = SearchRequest { query, before, exact, ..SearchRequest::default() };
-    let page: SearchPage =
-        content_of(&bot.ask(Message::of(Kind::Search, "").with_content(&asked))?)?;
+    let page: SearchPage = bot.fetch(Request::Search(asked))?;
     let mut answer = bot.list(&page.messages, page.next);
     for shown in answer["messages"].as_array_mut().into_iter().flatten() {
         shown["similar"] = shown["id"].as_u64().is_some_and(|id| page.similar.contains(&id)).into();

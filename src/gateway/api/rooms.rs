@@ -2,18 +2,19 @@
 
 use serde_json::{Value, json};
 
-use super::bot::{Bot, content_of, new_id};
+use super::bot::{Bot, new_id};
 use super::call::{Call, must_be_among, must_be_single};
 use super::messages::Change;
 use super::{Answer, ApiError, json};
-use crate::domain::content::membership::{Listing, RoomChange};
-use crate::domain::content::{
-    ClusterStatus, Follow, HistoryRequest, ListedRoom, People, RoomList, RoomStatus, StatusRequest,
-    TOPIC_BYTES_MAX, TopicChange,
-};
+use crate::domain::ids::Name;
 use crate::domain::input::json::{BODY_VALUES_MAX, parse};
-use crate::domain::{Kind, Message};
 use crate::gateway::web::response::Response;
+use crate::protocol::content::membership::{Listing, RoomChange};
+use crate::protocol::content::{
+    ClusterStatus, Follow, HistoryRequest, Invite, JoinRoom, Leave, ListedRoom, People, RoomList,
+    RoomStatus, StatusRequest, TOPIC_BYTES_MAX, TopicChange,
+};
+use crate::protocol::{Message, Request};
 use crate::system::text::decode;
 
 /// What a request can set.
@@ -39,11 +40,9 @@ pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
     let asked = StatusRequest { after: call.text("after")? };
     let mut bot = call.bot()?;
     bot.catch_up()?;
-    let mut status: ClusterStatus =
-        content_of(&bot.ask(Message::of(Kind::Status, "").with_content(&asked))?)?;
+    let mut status: ClusterStatus = bot.fetch(Request::Status(asked.clone()))?;
     let asked = Listing { after: asked.after.unwrap_or_default(), ..Listing::default() };
-    let directory: RoomList =
-        content_of(&bot.ask(Message::of(Kind::Directory, "").with_content(&asked))?)?;
+    let directory: RoomList = bot.fetch(Request::Directory(asked))?;
     // STATUS leaves out a room without messages and connections.
     let lasting = directory.rooms.iter().filter(|it| it.members > 0 || !it.title.is_empty());
     let on_page = lasting.filter(|it| status.next.as_ref().is_none_or(|last| it.room_id <= *last));
@@ -57,9 +56,11 @@ pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
         let mut about = directory.rooms.iter().find(|it| it.room_id == room.room_id).cloned();
         if about.is_none() {
             // The directory has no groups, and a room may have been closed since.
-            about = match bot.ask(Message::of(Kind::Rooms, "").in_room(&room.room_id)) {
+            about = match bot
+                .fetch::<RoomList>(Request::Rooms(StatusRequest::default()).in_room(&room.room_id))
+            {
                 Err(error) if error.code() == "NOT_ALLOWED" => continue,
-                answer => content_of::<RoomList>(&answer?)?.rooms.pop(),
+                list => list?.rooms.pop(),
             };
         }
         rooms.push(view(&room, &about.unwrap_or_default()));
@@ -82,12 +83,27 @@ fn view(room: &RoomStatus, about: &ListedRoom) -> Value {
     })
 }
 
+/// The request that enters `room`, without its history.
+pub(super) fn entry_to(room: &str) -> Message<Request> {
+    Request::JoinRoom(JoinRoom { history: Some(0), ..JoinRoom::default() }).in_room(room)
+}
+
+/// The request that invites the account `user` to `room`.
+pub(super) fn invitation(room: &str, user: &str) -> Result<Message<Request>, ApiError> {
+    Ok(Request::Invite(Invite { user: account_name(user)?, remove: false }).in_room(room))
+}
+
+/// The name of an account that the server has listed.
+pub(super) fn account_name(user: &str) -> Result<Name, ApiError> {
+    user.parse().map_err(|fault| ApiError::invalid(format!("the user name {fault}")))
+}
+
 impl Bot<'_, '_> {
     /// How the bot sees a room or a conversation that it may read.
     pub(super) fn outline(&mut self, room: &str) -> Result<ListedRoom, ApiError> {
         self.page(room, &HistoryRequest { before: Some(0), ..HistoryRequest::default() })?;
         let mut list: RoomList =
-            content_of(&self.ask(Message::of(Kind::Rooms, "").in_room(room))?)?;
+            self.fetch(Request::Rooms(StatusRequest::default()).in_room(room))?;
         Ok(list.rooms.pop().unwrap_or_default())
     }
 
@@ -97,10 +113,9 @@ impl Bot<'_, '_> {
         room: &str,
         work: impl FnOnce(&mut Self) -> Result<T, ApiError>,
     ) -> Result<T, ApiError> {
-        let request = |kind| Message::of(kind, "").in_room(room);
-        self.ask(request(Kind::JoinRoom).with_content(&json!({ "history": 0 })))?;
+        self.ask(entry_to(room))?;
         let outcome = work(self);
-        if self.ask(request(Kind::LeaveRoom)).is_err() {
+        if self.ask(Request::LeaveRoom(Leave::default()).in_room(room)).is_err() {
             self.client.log_out();
         }
         outcome
@@ -109,7 +124,7 @@ impl Bot<'_, '_> {
     /// The topic of `room`, and the number of its messages.
     pub(super) fn room_status(&mut self, room: &str) -> Result<RoomStatus, ApiError> {
         let status: ClusterStatus =
-            content_of(&self.ask(Message::of(Kind::Status, "").in_room(room))?)?;
+            self.fetch(Request::Status(StatusRequest::default()).in_room(room))?;
         let found = status.rooms.into_iter().find(|found| found.room_id == room);
         Ok(found.unwrap_or_else(|| RoomStatus { room_id: room.into(), ..RoomStatus::default() }))
     }
@@ -165,8 +180,7 @@ pub(super) fn make(call: &mut Call) -> Result<Answer, ApiError> {
     let topic = wanted.take_topic();
     // This server chooses the name, so it must know the rooms that were just made at another one.
     bot.catch_up()?;
-    let room =
-        bot.ask(Message::of(Kind::Room, "").with_id(id).with_content(&wanted.change))?.room_id;
+    let room = bot.ask(Request::Room(wanted.change).with_id(id))?.room_id;
     if let Some(topic) = topic {
         set_topic(&change, &mut bot, &room, topic)?;
     }
@@ -203,7 +217,7 @@ fn send(
     room: &str,
     wanted: &RoomChange,
 ) -> Result<Answer, ApiError> {
-    let request = Message::of(Kind::Room, "").in_room(room).with_content(wanted);
+    let request = Request::Room(wanted.clone()).in_room(room);
     change.make(bot, request, &json!(wanted).to_string())
 }
 
@@ -220,8 +234,7 @@ fn set_topic(
     // A fetched room has its topic, also where nobody may set one.
     if bot.room_status(room)?.topic.unwrap_or_default().text != text {
         let about = json!({ "topic": text }).to_string();
-        let request =
-            Message::of(Kind::Topic, "").in_room(room).with_content(&TopicChange { text });
+        let request = Request::Topic(TopicChange { text }).in_room(room);
         bot.inside(room, |bot| change.make(bot, request, &about))?;
     }
     if archives {
@@ -241,7 +254,7 @@ pub(super) fn join(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
             "as an admin you can read this room, but you need an invitation to join it",
         ));
     }
-    let request = Message::of(Kind::Follow, "").in_room(room).with_content(&Follow::default());
+    let request = Request::Follow(Follow::default()).in_room(room);
     change.make(&mut bot, request, "")
 }
 
@@ -249,28 +262,24 @@ pub(super) fn invite(call: &mut Call, room: &str, name: &str) -> Result<Answer, 
     let change = Change::of(call)?;
     let mut bot = call.bot()?;
     let (room, user) = (bot.room(room)?, bot.person(name)?.name);
-    let request =
-        Message::of(Kind::Invite, "").in_room(room).with_content(&json!({ "user": user }));
+    let request = invitation(&room, &user)?;
     change.make(&mut bot, request, "")
 }
 
 pub(super) fn leave(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let change = Change::of(call)?;
     let mut bot = call.bot()?;
-    let request = Message::of(Kind::Room, "").in_room(bot.room(room)?);
-    change.make(
-        &mut bot,
-        request.with_content(&RoomChange { leave: true, ..RoomChange::default() }),
-        "",
-    )
+    let request =
+        Request::Room(RoomChange { leave: true, ..RoomChange::default() }).in_room(bot.room(room)?);
+    change.make(&mut bot, request, "")
 }
 
 pub(super) fn members(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let asked = Listing { after: call.text("after")?.unwrap_or_default(), ..Listing::default() };
     let mut bot = call.bot()?;
-    let request = Message::of(Kind::Roster, "").in_room(bot.room(room)?).with_content(&asked);
+    let request = Request::Roster(asked).in_room(bot.room(room)?);
     bot.catch_up()?;
-    let People { people, next, .. } = content_of(&bot.ask(request)?)?;
+    let People { people, next, .. } = bot.fetch(request)?;
     let members =
         people.iter().map(|it| json!({ "name": it.name, "display_name": it.display_name }));
     Ok(json(200, &json!({ "members": members.collect::<Vec<_>>(), "next": next })).into())

@@ -193,7 +193,7 @@ pub(super) fn play(data: &[u8]) {
     assert!(ticket::open(&text, 0, |_| vec![crate::domain::Token::new([0; 16]).id()]).is_none());
     mrkdwn::of_markdown(
         &text,
-        &crate::domain::content::bots::Context::default(),
+        &crate::protocol::content::bots::Context::default(),
         str::to_string,
         |name| Some(name.into()),
     );

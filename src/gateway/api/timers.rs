@@ -3,22 +3,17 @@
 use jiff::Timestamp;
 use serde_json::json;
 
-use super::bot::content_of;
 use super::call::Call;
 use super::messages::{Change, draft_of};
 use super::{Answer, ApiError, json, view};
-use crate::domain::content::home::{HomeAnswer, HomeRequest};
-use crate::domain::content::timer::{TimerList, TimerRequest};
-use crate::domain::{Cause, Kind, Message};
-
-fn request(content: &TimerRequest) -> Message {
-    Message::of(Kind::Timer, "").with_content(content)
-}
+use crate::protocol::content::home::{HomeAnswer, HomeRequest};
+use crate::protocol::content::timer::{TimerList, TimerRequest};
+use crate::protocol::{Cause, Request};
 
 pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
     let mut bot = call.bot()?;
     bot.catch_up()?;
-    let TimerList { timers } = content_of(&bot.ask(request(&TimerRequest::List))?)?;
+    let TimerList { timers } = bot.fetch(Request::Timer(TimerRequest::List))?;
     let shown = timers.into_iter().map(|it| {
         let room = Some(it.room_id).filter(|it| !it.is_empty());
         let mut shown =
@@ -49,12 +44,12 @@ pub(super) fn set(call: &mut Call, id: &str) -> Result<Answer, ApiError> {
     let whole = format!("{at} {room} {}", draft.text);
     let set =
         TimerRequest::set(id.into(), at.as_millisecond().unsigned_abs(), draft.text.clone(), &room);
-    change.write(&mut bot, request(&set).in_room(room), &whole, &draft.text)
+    change.write(&mut bot, Request::Timer(set).in_room(room), &whole, &draft.text)
 }
 
 pub(super) fn cancel(call: &mut Call, id: &str) -> Result<Answer, ApiError> {
     Change::of(call)?
-        .make(&mut call.bot()?, request(&TimerRequest::Cancel { id: id.into() }), "")
+        .make(&mut call.bot()?, Request::Timer(TimerRequest::Cancel { id: id.into() }), "")
         .map_err(|error| match error.cause() {
             Cause::NoTimer => ApiError::new("NOT_FOUND", error.reason()),
             _ => error,
@@ -64,7 +59,6 @@ pub(super) fn cancel(call: &mut Call, id: &str) -> Result<Answer, ApiError> {
 pub(super) fn groups(call: &mut Call) -> Result<Answer, ApiError> {
     let mut bot = call.bot()?;
     bot.catch_up()?;
-    let home: HomeAnswer =
-        content_of(&bot.ask(Message::of(Kind::Home, "").with_content(&HomeRequest::default()))?)?;
+    let home: HomeAnswer = bot.fetch(Request::Home(HomeRequest::default()))?;
     Ok(json(200, &json!({ "groups": home.groups })).into())
 }

@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::domain::content::Update;
-use crate::domain::{ChatText, Message, TextKind};
+use crate::protocol::content::Update;
+use crate::protocol::{Message, TextKind};
 
 /// A time in milliseconds since 1970, in the form of RFC 3339.
 pub(super) fn time(ms: u64) -> String {
@@ -13,11 +13,11 @@ pub(super) fn time(ms: u64) -> String {
 
 /// The message `msg`, which has these `details`.
 pub(super) fn message(msg: &Message, details: Option<&Update>) -> Value {
-    let (said, none) = (ChatText::parse(msg.content.text()), Update::default());
+    let (said, none) = (msg.post(), Update::default());
     let details = details.unwrap_or(&none);
     let context = details.context.clone().unwrap_or_default();
     let mentions = [context.mentions, context.groups].concat();
-    let kind = match said.kind {
+    let kind = match said.kind() {
         TextKind::Words => "text",
         TextKind::Action => "action",
         TextKind::Notice => "notice",
@@ -35,7 +35,7 @@ pub(super) fn message(msg: &Message, details: Option<&Update>) -> Value {
         "mentions": mentions,
         "time": time(details.written_ms.or(msg.timestamp).unwrap_or(0)),
         "kind": kind,
-        "text": said.text,
+        "text": said.text(),
         "edited": details.edited_ms.map(time),
         "thread": details.thread,
         "in_room": details.in_room,

@@ -9,11 +9,13 @@ use std::collections::BTreeSet;
 use super::Line;
 use super::registration::{name_of, word};
 use super::session::{Halt, Session, content_of};
-use crate::domain::content::{
-    Create, Follow, InboxPage, Invite, JoinRoom, ListedRoom, Reason, RoomList, StatusRequest,
-};
+use crate::domain::Index;
 use crate::domain::ids::Name;
-use crate::domain::{Index, Kind, Message};
+use crate::protocol::content::{
+    Create, Follow, InboxPage, InboxRequest, Invite, JoinRoom, ListedRoom, Reason, RoomList,
+    StatusRequest,
+};
+use crate::protocol::{Code, Request};
 
 /// The most groups that a client is joined to without asking, the most recent ones first.
 const GROUPS_MAX: usize = 30;
@@ -44,8 +46,7 @@ impl Session<'_> {
     /// Puts a room on the list of the client's account, or takes it off. A refusal changes nothing in IRC.
     pub(super) fn follow(&mut self, room_id: &str, remove: bool) -> Result<(), Halt> {
         if self.account.is_some() {
-            let request = Message::of(Kind::Follow, "").in_room(room_id);
-            drop(self.ask(request.with_content(&Follow { notify: None, remove }))?);
+            drop(self.ask(Request::Follow(Follow { notify: None, remove }).in_room(room_id))?);
         }
         Ok(())
     }
@@ -66,7 +67,7 @@ impl Session<'_> {
     fn join_groups(&mut self, account: &mut Account) -> Result<(), Halt> {
         let (mut groups, mut after) = (Vec::new(), None);
         loop {
-            let request = Message::of(Kind::Rooms, "").with_content(&StatusRequest { after });
+            let request = Request::Rooms(StatusRequest { after });
             let Some(page) = content_of::<RoomList>(self.ask(request)?) else { return Ok(()) };
             groups.extend(page.rooms.into_iter().filter(|room| room.group));
             after = page.next;
@@ -84,7 +85,7 @@ impl Session<'_> {
             let Ok(room_id) = room_id.parse() else { continue };
             let entrant = self.entrant()?;
             let join = JoinRoom { history: Some(history), ..JoinRoom::default() };
-            if self.enter(&room_id, &join, &entrant)? {
+            if self.enter(&room_id, join, &entrant)? {
                 let members = invited.join(", ");
                 self.add(format!(":{} NOTICE #{room_id} :A group of {members}", self.names.server));
             }
@@ -93,7 +94,7 @@ impl Session<'_> {
     }
 
     fn tell_invitations(&mut self, account: &mut Account) -> Result<(), Halt> {
-        let answer = self.ask(Message::of(Kind::Inbox, ""))?;
+        let answer = self.ask(Request::Inbox(InboxRequest::default()))?;
         for item in content_of::<InboxPage>(answer).unwrap_or_default().items.iter().rev() {
             let is_new = item.index > account.inbox_seen && item.ms > account.told_until;
             let is_group = account.groups.as_ref().is_some_and(|it| it.contains(&item.room_id));
@@ -112,10 +113,10 @@ impl Session<'_> {
         let Some(user) = nick.parse().ok().filter(|_| self.account.is_some()) else {
             return Ok(false);
         };
-        let request = Message::of(Kind::Invite, "").in_room(&**room_id);
-        match self.ask(request.with_content(&Invite { user, remove: false }))? {
+        let request = Request::Invite(Invite { user, remove: false }).in_room(&**room_id);
+        match self.ask(request)? {
             Ok(_) => self.reply("341", format_args!("{nick} #{room_id}")),
-            Err(error) if error.code == "NOT_ALLOWED" => {
+            Err(error) if error.code == Code::NotAllowed => {
                 self.refused(&error, "482", &format!("#{room_id}"));
             }
             Err(_) => return Ok(false),
@@ -130,9 +131,9 @@ impl Session<'_> {
         let room_id = channel.map(|channel| self.room(channel).ok_or(Halt::Refused)).transpose()?;
         let members = names.filter(|name| !name.is_empty()).map(name_of).collect::<Result<_, _>>();
         let members = members.map_err(|(number, text)| self.refuse(number, text))?;
-        let request = Message::of(Kind::Create, "").in_room(room_id.as_deref().unwrap_or(""));
-        let (ack, _) = self.ask(request.with_content(&Create { members }))?.map_err(|error| {
-            self.fail("CREATE", &error.code, word(line.param(0)), &error.reason)
+        let request = Request::Create(Create { members }).in_room(room_id.as_deref().unwrap_or(""));
+        let (ack, _) = self.ask(request)?.map_err(|error| {
+            self.fail("CREATE", error.code.as_str(), word(line.param(0)), &error.reason)
         })?;
         if let Some(groups) = self.account.as_mut().and_then(|it| it.groups.as_mut()) {
             groups.extend(room_id.is_none().then(|| ack.room_id.clone()));

@@ -1,92 +1,32 @@
 //! The side of an IRC connection to which the server sends: it converts messages, and gives answers to the [`Session`](super::session).
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::mem;
-use std::sync::Arc;
 
 use parking_lot::Mutex;
 
 use super::capabilities::Capabilities;
 use super::render::Names;
 use super::reply::Reply;
-use crate::domain::content::sites::Waiting;
-use crate::domain::content::{Cause, ErrorContent, Update};
-use crate::domain::{Kind, Message};
-use crate::error::RequestError;
+
 use crate::network::frames::Blocks;
 use crate::network::translator::{Translated, Translator};
+use crate::protocol::content::{Cause, Update};
+use crate::protocol::{Code, Event, Message, Refusal};
 
-/// How many messages are remembered as lines.
-const RENDERED_MAX: usize = 16;
-/// The most bytes of the remembered messages and their lines. The last message is remembered in any case.
-const RENDERED_BYTES_MAX: usize = 4 << 20;
-/// A longer message is decoded only once, for all sets of capabilities.
-const LONG_BYTES: usize = 4096;
 /// How many lines wait for the end of a JOIN. Further lines overtake it.
 const HELD_MAX: usize = 1000;
 
-/// The lines of the last messages. A message is converted once for all its receivers with the same capabilities.
-#[derive(Debug, Default)]
-pub(super) struct Rendered(Mutex<VecDeque<Converted>>);
-
-#[derive(Debug)]
-struct Converted {
-    message: Box<[u8]>,
-    /// The same message. `None` if it cannot be read.
-    decoded: Arc<Option<Message>>,
-    capabilities: Capabilities,
-    lines: Arc<[Vec<u8>]>,
-}
-
-impl Converted {
-    fn bytes(&self) -> usize {
-        2 * self.message.len() + self.lines.iter().map(Vec::len).sum::<usize>()
-    }
-}
-
-impl Rendered {
-    fn lines(&self, message: &[u8], capabilities: Capabilities, names: &Names) -> Arc<[Vec<u8>]> {
-        let mut all = self.0.lock();
-        let is_same = |known: &&Converted| *known.message == *message;
-        let has_lines = |known: &&Converted| known.capabilities == capabilities && is_same(known);
-        if let Some(known) = all.iter().find(has_lines) {
-            return Arc::clone(&known.lines);
-        }
-        // Decoding a long message takes longer than its lines do.
-        let decoded = all.iter().find(is_same).map_or_else(
-            || Arc::new(Message::decode(message).ok()),
-            |known| Arc::clone(&known.decoded),
-        );
-        decoded.iter().for_each(|msg| names.quotes.note(msg));
-        let lines = decoded.iter().flat_map(|msg| names.lines(msg, capabilities));
-        let lines: Arc<[_]> = lines.map(|line| line.to_line()).collect();
-        all.push_front(Converted {
-            message: message.into(),
-            decoded,
-            capabilities,
-            lines: Arc::clone(&lines),
-        });
-        let mut bytes = 0;
-        let fits = |known: &&Converted| {
-            bytes += known.bytes();
-            bytes <= RENDERED_BYTES_MAX
-        };
-        let kept = all.iter().take_while(fits).count();
-        all.truncate(kept.clamp(1, RENDERED_MAX));
-        lines
-    }
-}
-
 /// The answer to a request: the last message, and before it the notices of what the request has changed.
-pub(super) type Answer = Result<(Message, Vec<Message>), ErrorContent>;
+pub(super) type Answer = Result<(Message<Event>, Vec<Message<Event>>), Refusal>;
 
 /// An IRC client, as the threads see it that send to it.
 #[derive(Debug)]
 pub(super) struct Client {
     names: Names,
-    rendered: Arc<Rendered>,
-    /// The beginning of each message with an id of this connection.
-    own: String,
+    /// The beginning of each message id of this connection.
+    prefix: String,
     state: Mutex<State>,
 }
 
@@ -96,14 +36,14 @@ struct State {
     /// The client's user. `None` before registration: then the client is told nothing but answers.
     user: Option<String>,
     /// The id of the request whose answer the session waits for, and the notices that came for it.
-    asked: Option<(String, Vec<Message>)>,
+    asked: Option<(String, Vec<Message<Event>>)>,
     /// Which UPDATEs belong to that request. They have the id of their message, not of the request.
     takes: Option<Updates>,
     answer: Option<Answer>,
     /// The CHATs whose answers the session does not wait for, oldest first.
     said: VecDeque<Said>,
     /// The last QUIT. The server tells of each room that the user has left.
-    quit: Option<Arc<[Vec<u8>]>>,
+    quit: Option<Vec<u8>>,
     /// The lines that wait for the end of a JOIN.
     held: Option<Vec<Vec<u8>>>,
 }
@@ -118,16 +58,35 @@ pub(super) enum Updates {
 }
 
 impl State {
-    /// Keeps `update` if it belongs to the request that is waiting. Returns whether it does.
-    fn take_update(&mut self, update: Message) -> bool {
-        let is_own = match update.content.parse::<Update>().unwrap_or_default().cause {
+    /// Whether `update` belongs to the request that is waiting.
+    fn awaits(&self, update: &Update) -> bool {
+        let is_taken = match &update.cause {
             Some(Cause::React { by, .. } | Cause::Unreact { by, .. }) => {
-                self.takes == Some(Updates::OwnReactions) && self.user == Some(by)
+                self.takes == Some(Updates::OwnReactions) && self.user.as_ref() == Some(by)
             }
             cause => self.takes == Some(Updates::Details) && cause.is_none(),
         };
-        let notices = self.asked.as_mut().filter(|_| is_own);
-        notices.map(|(_, notices)| notices.push(update)).is_some()
+        is_taken && self.asked.is_some()
+    }
+
+    /// Passes the `lines` about `notice` to `send`, unless they wait or are needless. Each ends with `\r\n`.
+    fn tell(&mut self, notice: &Event, lines: &[u8], send: &mut dyn FnMut(&[u8])) {
+        match notice {
+            _ if self.user.is_none() => return,
+            // The client cannot answer a HEARTBEAT while a request of it waits, and need not.
+            Event::Heartbeat if self.asked.is_some() => return,
+            Event::JoinRoom(_) => self.quit = None,
+            Event::LeaveRoom(Some(leave)) if leave.quits && self.quit.as_deref() == Some(lines) => {
+                return;
+            }
+            Event::LeaveRoom(Some(leave)) if leave.quits => self.quit = Some(lines.into()),
+            _ => {}
+        }
+        let lines = lines.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
+        match &mut self.held {
+            Some(held) if held.len() < HELD_MAX => held.extend(lines.map(Vec::from)),
+            _ => lines.for_each(send),
+        }
     }
 }
 
@@ -143,9 +102,8 @@ struct Said {
 
 impl Client {
     /// A client whose message ids begin with `prefix`.
-    pub(super) fn new(names: Names, rendered: Arc<Rendered>, prefix: &str) -> Self {
-        let own = format!("{{\"message_id\":\"{prefix}");
-        Self { names, rendered, own, state: Mutex::default() }
+    pub(super) fn new(names: Names, prefix: &str) -> Self {
+        Self { names, prefix: prefix.into(), state: Mutex::default() }
     }
 
     /// Sets the capabilities for later messages.
@@ -197,144 +155,113 @@ impl Client {
         state.held.take().iter().flatten().for_each(|line| send(line));
     }
 
-    /// Passes the lines for `message` to `send`, or to the session that waits for it. Returns whether it may wait for it.
-    fn tell(&self, state: &mut State, message: &[u8], send: &mut dyn FnMut(&[u8])) -> bool {
-        let is_update = has_type(message, b"UPDATE\"");
-        let may_be_own = if is_update {
-            state.takes.is_some()
-        } else {
-            message.starts_with(self.own.as_bytes())
-        };
-        if may_be_own && let Ok(msg) = Message::decode(message) {
-            self.names.quotes.note(&msg);
-            let is_own =
-                if is_update { state.take_update(msg) } else { self.take_own(state, msg, send) };
-            if is_own {
-                return true;
-            }
+    /// The lines about `notice`. Each ends with `\r\n`.
+    fn lines(&self, notice: &Message<Event>, capabilities: Capabilities) -> Vec<u8> {
+        self.names.quotes.note(notice);
+        let mut bytes = Vec::new();
+        for line in self.names.lines(notice, capabilities) {
+            line.write_to(&mut bytes);
+            bytes.push(b'\n');
         }
-        // The client cannot answer a HEARTBEAT while a request of it waits, and need not.
-        let is_busy = state.asked.is_some() && message.starts_with(b"{\"type\":\"HEARTBEAT\"");
-        if state.user.is_none() || is_busy {
-            return false;
-        }
-        let lines = self.rendered.lines(message, state.capabilities, &self.names);
-        if message.starts_with(b"{\"type\":\"JOIN_ROOM\"") {
-            state.quit = None;
-        } else if message.ends_with(b"\"quits\":true}}") {
-            if state.quit.as_ref() == Some(&lines) {
-                return false;
-            }
-            state.quit = Some(Arc::clone(&lines));
-        }
-        match &mut state.held {
-            Some(held) if held.len() < HELD_MAX => held.extend(lines.iter().cloned()),
-            _ => lines.iter().for_each(|line| send(line)),
-        }
-        false
+        bytes
     }
 
-    /// Handles a message with an id of this connection. False if it is no answer: for example, it is a part of a history.
-    fn take_own(&self, state: &mut State, msg: Message, send: &mut dyn FnMut(&[u8])) -> bool {
-        let is_answer =
-            !msg.rules().is_note && !matches!(msg.kind(), Kind::Chat | Kind::Rename | Kind::Delete);
-        // Others can copy an id, but only the server answers.
-        if !is_answer && state.user.as_ref() != Some(&msg.sender_id) {
-            return false;
+    /// Whether `msg` is an answer, or a notice of a request that waits. A part of a history is neither, whatever its id is.
+    fn is_own(&self, state: &State, msg: &Message<Event>) -> bool {
+        let Message { message_id, sender_id, content, .. } = msg;
+        let is_pending = || {
+            state.asked.as_ref().is_some_and(|(id, _)| id == message_id)
+                || state.said.iter().any(|said| said.id == *message_id)
+        };
+        match content {
+            Event::Update(update) => state.awaits(update),
+            _ if !message_id.starts_with(&self.prefix) => false,
+            // Others can copy an id, but only the server answers.
+            _ => is_answer(content) || state.user.as_ref() == Some(sender_id) && is_pending(),
         }
+    }
+
+    /// Gives a message that [`is_own`](Self::is_own) to the request or the CHAT that waits for it.
+    fn take_own(&self, state: &mut State, msg: Cow<Message<Event>>, send: &mut dyn FnMut(&[u8])) {
+        let is_answer = is_answer(&msg.content);
         if let Some((id, notices)) = &mut state.asked
-            && *id == msg.message_id
+            && (*id == msg.message_id || matches!(msg.content, Event::Update(_)))
         {
             if !is_answer {
-                notices.push(msg);
-                return true;
+                return notices.push(msg.into_owned());
             }
             let notices = mem::take(notices);
             (state.asked, state.takes) = (None, None);
-            state.answer = Some(match error_of(&msg) {
-                Some(error) => Err(error),
-                None => Ok((msg, notices)),
+            state.answer = Some(match refusal_in(&msg.content) {
+                Some(refusal) => Err(refusal),
+                None => Ok((msg.into_owned(), notices)),
             });
-            return true;
+            return;
         }
         let Some(said) = state.said.iter_mut().find(|said| said.id == msg.message_id) else {
-            return is_answer;
+            return;
         };
         if !is_answer {
             if state.capabilities.has("echo-message") {
                 said.lines = self.names.echo(&msg, state.capabilities);
             }
-            return true;
+            return;
         }
         said.is_done = true;
-        if let Some(error) = error_of(&msg) {
+        if let Some(error) = refusal_in(&msg.content) {
             let refusal = format!("{} :{}", said.refusal, error.reason);
             let is_told = !said.refusal.is_empty();
             said.lines = is_told.then(|| Reply::new(refusal)).into_iter().collect();
         }
-        while state.said.front().is_some_and(|said| said.is_done) {
-            let done = state.said.pop_front();
-            done.iter().flat_map(|said| &said.lines).for_each(|line| send(&line.to_line()));
+        while let Some(done) = state.said.pop_front_if(|said| said.is_done) {
+            done.lines.iter().for_each(|line| send(&line.to_line()));
         }
-        true
     }
 }
 
 impl Translator for Client {
-    fn translate(&self, message: &[u8], send: &mut dyn FnMut(&[u8])) -> bool {
-        self.tell(&mut self.state.lock(), message, send)
+    fn translate(&self, event: Message<Event>, send: &mut dyn FnMut(&[u8])) -> bool {
+        let mut state = self.state.lock();
+        let is_own = self.is_own(&state, &event);
+        if is_own {
+            self.names.quotes.note(&event);
+            self.take_own(&mut state, Cow::Owned(event), send);
+        } else if state.user.is_some() {
+            let lines = self.lines(&event, state.capabilities);
+            state.tell(&event.content, &lines, send);
+        }
+        is_own
     }
 
     fn translate_all(&self, blocks: &mut Blocks, send: &mut dyn FnMut(Translated)) -> bool {
         let mut state = self.state.lock();
-        let is_own = |message: &[u8]| message.starts_with(self.own.as_bytes());
-        if state.user.is_none() || state.held.is_some() || state.takes.is_some() {
-            let mut is_awaited = false;
-            for message in blocks.bodies() {
-                is_awaited |=
-                    self.tell(&mut state, message, &mut |line| send(Translated::Line(line)));
-            }
-            return is_awaited;
-        }
         // Clients can choose from millions of sets. Found once for all of them: whether only a few capabilities matter here.
-        let others = blocks.converted(u32::MAX, |message| vec![0; usize::from(!is_said(message))]);
+        let others = blocks.converted(u32::MAX, |notice| {
+            vec![0; usize::from(!matches!(notice.content, Event::Chat(_) | Event::Delete))]
+        });
         let all = state.capabilities;
         let capabilities = if others.bytes.is_empty() { all.for_chats() } else { all };
-        let lines = blocks.converted(capabilities.bits(), |message| {
-            if message.len() > LONG_BYTES {
-                // Each client may have other capabilities, and must not cause another decoding.
-                let lines = self.rendered.lines(message, capabilities, &self.names);
-                return lines
-                    .iter()
-                    .flat_map(|line| [line.as_slice(), b"\n"])
-                    .collect::<Vec<_>>()
-                    .concat();
-            }
-            let msg = Message::decode(message).ok();
-            msg.iter().for_each(|msg| self.names.quotes.note(msg));
-            let lines = msg.iter().flat_map(|msg| self.names.lines(msg, capabilities));
-            lines.fold(Vec::new(), |mut bytes, line| {
-                line.write_to(&mut bytes);
-                bytes.push(b'\n');
-                bytes
-            })
-        });
+        let lines =
+            blocks.converted(capabilities.bits(), |notice| self.lines(notice, capabilities));
+
         let waits = state.asked.is_some() || !state.said.is_empty();
-        if !waits || !blocks.bodies().any(is_own) {
+        let has_own = waits && blocks.notices().iter().any(|notice| self.is_own(&state, notice));
+        if !has_own && state.user.is_some() && state.held.is_none() {
             send(Translated::All(&lines));
             return false;
         }
-        for (message, lines) in blocks.bodies().zip(lines.frames()) {
-            if is_own(message) {
-                self.tell(&mut state, message, &mut |line| send(Translated::Line(line)));
-            } else if let Some(lines) = lines.strip_suffix(b"\n") {
-                send(Translated::Line(lines));
+        let send = &mut |line: &[u8]| send(Translated::Line(line));
+        for (notice, lines) in blocks.notices().iter().zip(lines.frames()) {
+            if self.is_own(&state, notice) {
+                self.take_own(&mut state, Cow::Borrowed(notice), send);
+            } else {
+                state.tell(&notice.content, lines, send);
             }
         }
-        true
+        has_own
     }
 
-    fn last_words(&self, error: &RequestError) -> Vec<u8> {
+    fn last_words(&self, error: &Refusal) -> Vec<u8> {
         Reply::new(format_args!("ERROR :{error}")).to_line()
     }
 
@@ -343,61 +270,64 @@ impl Translator for Client {
     }
 }
 
-/// Whether `message` is a CHAT or a DELETE.
-fn is_said(message: &[u8]) -> bool {
-    has_type(message, b"CHAT\"") || has_type(message, b"DELETE\"")
+/// Whether `event` ends the request whose id it has. The notices of what that has changed have this id, too.
+fn is_answer(event: &Event) -> bool {
+    use Event as E;
+    !matches!(
+        event,
+        E::Chat(_)
+            | E::Update(_)
+            | E::Delete
+            | E::Rename(_)
+            | E::Topic(_)
+            | E::Mode(_)
+            | E::Kick(_)
+            | E::Away(_)
+            | E::Read(_)
+    )
 }
 
-/// Whether the type of `message` begins with `name`.
-fn has_type(message: &[u8], name: &[u8]) -> bool {
-    const KEY: &[u8] = b"\"type\":\"";
-    let at = message.windows(KEY.len()).position(|bytes| bytes == KEY);
-    at.is_some_and(|at| message[at + KEY.len()..].starts_with(name))
-}
-
-fn error_of(msg: &Message) -> Option<ErrorContent> {
-    // IRC has no answer for a request that waits for another site, and the next line must not wait with it.
-    let is_error = matches!(msg.kind(), Kind::Error | Kind::Site);
-    let unknown = || ErrorContent {
-        code: String::new(),
-        reason: msg.content.parse().map_or("the request failed".into(), |it: Waiting| it.reason()),
-        retryable: false,
-        retry_after_s: None,
-    };
-    is_error.then(|| msg.content.parse().unwrap_or_else(|_| unknown()))
+fn refusal_in(answer: &Event) -> Option<Refusal> {
+    match answer {
+        Event::Error(refusal) => Some(refusal.clone()),
+        // IRC has no answer for a request that waits for another site, and the next line must not wait with it.
+        Event::Waiting(waiting) => Some(Refusal::new(Code::Other(String::new()), waiting.reason())),
+        _ => None,
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use super::*;
     use crate::network::Frames;
+    use crate::network::translator::notice_in;
 
     #[test]
-    fn remembered_lines_have_a_limit_in_bytes() {
-        let (rendered, names) = (Rendered::default(), Names::new("n1", "test"));
-        let json = |id, bytes| {
-            let text = "a\\n".repeat(bytes / 3);
-            format!(r#"{{"type":"CHAT","sender_id":"bob","room_id":"r{id}","content":"{text}"}}"#)
-        };
-        let convert = |json: &str, capabilities: &str| {
-            let capabilities = Capabilities::default().after(capabilities).unwrap();
-            rendered.lines(json.as_bytes(), capabilities, &names)
-        };
-        for id in 0..10 {
-            convert(&json(id, 1 << 20), "");
-            convert(&json(id, 1 << 20), "batch");
-        }
-        let bytes: usize = rendered.0.lock().iter().map(Converted::bytes).sum();
-        assert!(bytes <= RENDERED_BYTES_MAX, "{bytes}");
-        let short = json(1, 3);
-        assert!(Arc::ptr_eq(&convert(&short, ""), &convert(&short, "")), "converted once");
-        convert(&json(0, 3 * RENDERED_BYTES_MAX), "");
-        assert_eq!(rendered.0.lock().len(), 1);
+    fn messages_for_many_are_decoded_once_and_converted_once_for_each_set_of_capabilities() {
+        let json =
+            r#"{"type":"CHAT","sender_id":"bob","room_id":"a","content":"hi","timestamp":0}"#;
+        let mut blocks = Blocks::of(Frames::of_one(json.as_bytes()));
+        let notices = blocks.notices();
+        let [plain, same, timed] = ["", "batch", "server-time"].map(|capabilities| {
+            let (client, mut lines) = (Client::new(Names::new("n1", "test"), "irc"), None);
+            client.set_user("alice");
+            client.set_capabilities(Capabilities::default().after(capabilities).unwrap());
+            client.translate_all(&mut blocks, &mut |translated| {
+                if let Translated::All(block) = translated {
+                    lines = Some(Arc::clone(block));
+                }
+            });
+            lines.unwrap()
+        });
+        assert!(Arc::ptr_eq(&plain, &same) && plain.bytes != timed.bytes);
+        assert!(Arc::ptr_eq(&notices, &blocks.notices()));
     }
 
     #[test]
     fn a_message_of_somebody_else_with_a_copied_id_is_shown() {
-        let client = Client::new(Names::new("n1", "test"), Arc::default(), "irc");
+        let client = Client::new(Names::new("n1", "test"), "irc");
         client.set_user("Alice");
         client.expect_answer("irc-1");
         client.expect_echo("irc-2", String::new());
@@ -406,7 +336,7 @@ mod tests {
             let json = format!(
                 r#"{{"message_id":"irc-{id}","type":"CHAT","sender_id":"{sender}","room_id":"a","content":"{id}"}}"#
             );
-            let is_own = client.translate(json.as_bytes(), &mut |line| {
+            let is_own = client.translate(notice_in(json.as_bytes()).unwrap(), &mut |line| {
                 told.push(String::from_utf8(line.to_vec()).unwrap());
             });
             assert_eq!(is_own, sender == "alice", "only these wake the session");
@@ -428,7 +358,7 @@ mod tests {
             [("irc", "", false), ("irc", "echo-message", false), ("c", "", false), ("c", "", true)]
         {
             let client = || {
-                let client = Client::new(Names::new("n1", "test"), Arc::default(), prefix);
+                let client = Client::new(Names::new("n1", "test"), prefix);
                 client.set_user("alice");
                 client.set_capabilities(Capabilities::default().after(capabilities).unwrap());
                 client.expect_echo("irc-1", String::new());
@@ -444,7 +374,9 @@ mod tests {
                 Translated::All(lines) => together.extend_from_slice(&lines.bytes),
             });
             for json in &json {
-                one.translate(json.as_bytes(), &mut |line| single.extend([line, b"\n"].concat()));
+                one.translate(notice_in(json.as_bytes()).unwrap(), &mut |line| {
+                    single.extend([line, b"\n"].concat());
+                });
             }
             assert_eq!(String::from_utf8(together), String::from_utf8(single));
         }

@@ -9,10 +9,11 @@ use super::capabilities::Capabilities;
 use super::client::Client;
 use super::render::Names;
 use super::session::{Halt, Session};
-use crate::domain::content::StatusRequest;
-use crate::domain::{Kind, Message};
 use crate::network::Batch;
+use crate::network::batch::Inbound;
 use crate::network::translator::Translator;
+use crate::protocol::content::{HistoryPage, Statistics, Users};
+use crate::protocol::{Event, Message, Refusal, Request};
 
 /// The beginning of the ids of the client's messages.
 const PREFIX: &str = "irc";
@@ -28,7 +29,7 @@ pub(super) struct Fake {
 impl Fake {
     pub(super) fn new() -> Self {
         let names = Names::new("n1", "test");
-        let client = Client::new(names.clone(), Arc::default(), PREFIX).into();
+        let client = Client::new(names.clone(), PREFIX).into();
         Self { names, client, lines: RefCell::default() }
     }
 
@@ -59,56 +60,57 @@ impl Fake {
     /// What a client gets when somebody says `text`.
     pub(super) fn tell(text: &str) -> String {
         let fake = Self::new();
-        let mut chat = Message::of(Kind::Chat, "bob").in_room("lobby");
-        chat.content = text.into();
+        let chat = Message::new("bob", Event::Chat(text.into())).in_room("lobby");
         fake.client.set_user("alice");
-        fake.client.translate(&chat.to_frame(), &mut |line| fake.send(line));
+        fake.client.translate(chat, &mut |line| fake.send(line));
         fake.take_lines()
     }
 
     /// The answer of the server, and what it tells before.
-    fn answers(request: &Message) -> Vec<Message> {
-        use Kind::{Chat, ClientLeave, History, Stats, Status, Users};
-        let answer = |message_type| Message::of(message_type, "n1").with_id(&*request.message_id);
-        let mut copy = request.clone();
-        copy.sender_id = "alice".into();
-        (copy.seq, copy.timestamp) = (Some(7), Some(1000));
-        match request.kind() {
-            _ if request.message_id.is_empty() => vec![],
-            Chat if request.room_id == "closed" => {
-                let error = crate::error::RequestError::NotAMember {
-                    message_id: request.message_id.clone(),
-                    room_id: "closed".into(),
-                };
-                vec![error.to_message("n1")]
+    fn answers(request: Message<Request>) -> Vec<Message<Event>> {
+        let Message { message_id, room_id, content, .. } = request;
+        let answer = |event| Message::new("n1", event).with_id(&message_id);
+        let told = |event| {
+            let copy = Message::new("alice", event).with_id(&message_id).in_room(&room_id);
+            vec![Message { seq: Some(7), timestamp: Some(1000), ..copy }, answer(Event::Ack)]
+        };
+        match content {
+            _ if message_id.is_empty() => vec![],
+            Request::Chat(_) if room_id == "closed" => {
+                vec![answer(Event::Error(Refusal::not_a_member("closed")))]
             }
-            kind if kind == Chat || kind.rules().is_note => vec![copy, answer(Kind::Ack)],
-            Status => {
-                let is_second =
-                    request.content.parse::<StatusRequest>().is_ok_and(|it| it.after.is_some());
-                let (members, next) = match &*request.room_id {
-                    "crowd" if is_second => (vec!["carol"], None),
+            Request::Chat(post) => told(Event::Chat(post)),
+            Request::Topic(topic) => told(Event::Topic(topic)),
+            Request::Mode(mode) => told(Event::Mode(mode)),
+            Request::Kick(kick) => told(Event::Kick(kick)),
+            Request::Away(away) => told(Event::Away(away)),
+            Request::Read(read) => told(Event::Read(read)),
+            Request::Status(asked) => {
+                let (members, next) = match &*room_id {
+                    "crowd" if asked.after.is_some() => (vec!["carol"], None),
                     "crowd" => (vec!["alice", "bob"], Some("1")),
                     _ => (vec!["alice", "bob"], None),
                 };
-                vec![answer(Status).with_content(&serde_json::json!({
-                    "node": "n1", "state": "LEADER", "leader": "n1", "term": 1, "design": "raft",
-                    "cluster": "test", "servers": [], "ring": ["n1"], "syncs": 0, "next": next,
-                    "rooms": [{"room_id": "lobby", "host": null, "replicas": [], "messages": 0,
-                        "members": members, "moderators": ["bob"]}],
+                let status = serde_json::from_value(serde_json::json!({
+                    "node": "n1", "state": "LEADER", "leader": "n1", "term": 1, "design": "raft", "cluster": "test",
+                    "servers": [], "ring": ["n1"], "syncs": 0, "next": next,
+                    "rooms": [{"room_id": "lobby", "host": null, "replicas": [], "messages": 0, "members": members, "moderators": ["bob"]}],
+                }));
+                vec![answer(Event::Status(status.expect("it has the fields of a status")))]
+            }
+            Request::History(_) if room_id == "long" => {
+                let messages = vec![Message::chat("", "a".repeat(40_000)).in_room("long")];
+                vec![answer(Event::History(HistoryPage {
+                    messages,
+                    next: Some(1),
+                    ..HistoryPage::default()
                 }))]
             }
-            History if request.room_id == "long" => {
-                let text = "a".repeat(40_000);
-                let said = serde_json::json!({"type": "CHAT", "room_id": "long", "content": text});
-                vec![
-                    answer(History)
-                        .with_content(&serde_json::json!({"messages": [said], "next": 1})),
-                ]
-            }
-            History | Stats | Users => vec![answer(request.kind())],
-            ClientLeave => vec![],
-            _ => vec![answer(Kind::Ack)],
+            Request::History(_) => vec![answer(Event::History(HistoryPage::default()))],
+            Request::Stats(_) => vec![answer(Event::Stats(Statistics::default()))],
+            Request::Users(_) => vec![answer(Event::Users(Users::default()))],
+            Request::ClientLeave(_) => vec![],
+            _ => vec![answer(Event::Ack)],
         }
     }
 }
@@ -121,10 +123,13 @@ impl Link for Fake {
     }
 
     fn pass_on(&self, messages: &Batch) {
-        for request in messages.iter().filter_map(|frame| frame.to_message().ok()) {
-            for answer in Self::answers(&request) {
-                self.client.translate(&answer.to_frame(), &mut |line| self.send(line));
-            }
+        let requests = messages.iter().filter_map(|inbound| match inbound {
+            Inbound::Chat(chat) => Some(chat.to_message()),
+            Inbound::Request(request) => Some(request.clone()),
+            Inbound::Message(_) | Inbound::Fault(_) => None,
+        });
+        for answer in requests.flat_map(Self::answers) {
+            self.client.translate(answer, &mut |line| self.send(line));
         }
     }
 

@@ -12,13 +12,13 @@ use super::further_lines::index_of;
 use super::registration::word;
 use super::reply::{Reply, parse_time, time_text};
 use super::session::{Halt, Session, content_of};
-use crate::domain::content::quotation::is_quoting;
-use crate::domain::content::{
-    Deletion, HistoryPage, HistoryRequest, ReadMarker, RoomStatistics, Statistics, StatusRequest,
-};
+
 use crate::domain::ids::partner;
-use crate::domain::{ChatText, Content, Kind, Message, TextKind};
 use crate::gateway::period::first_index_since;
+use crate::protocol::content::{
+    Deletion, HistoryPage, HistoryRequest, ReadPosition, RoomStatistics, Statistics, StatusRequest,
+};
+use crate::protocol::{Draft, Event, FromEvent, Message, Post, Request, TextKind};
 
 /// With this many bytes of messages, the answer to a command gets no further page. It is in memory, and has to fit in the client's queue.
 const HISTORY_BYTES_MAX: usize = 2 << 20;
@@ -204,8 +204,12 @@ impl Session<'_> {
                     self.missed_lines(msg)
                 } else {
                     let has_events = self.capabilities.has("draft/event-playback");
-                    let told = if has_events { Cow::Borrowed(msg) } else { without_events(msg) };
-                    let mut lines = self.names.stored_lines(&told, self.capabilities);
+                    let told = if has_events {
+                        Cow::Borrowed(msg.post())
+                    } else {
+                        without_events(msg.post())
+                    };
+                    let mut lines = self.names.stored_lines(msg, &told, self.capabilities);
                     if let Some(details) = details.iter().rfind(|it| it.seq == msg.seq) {
                         lines.extend(self.names.reactions(details, self.capabilities));
                     }
@@ -214,7 +218,7 @@ impl Session<'_> {
             };
             let mut rendered: Vec<Lines> = page.messages.iter().map(lines).collect();
             for (msg, lines) in page.messages.iter().zip(&mut rendered).take(limit) {
-                if is_quoting(msg.content.text()) && !lines.is_empty() {
+                if msg.post().is_quoting() && !lines.is_empty() {
                     lines.extend(self.quotation_lines(msg)?);
                 }
             }
@@ -234,18 +238,18 @@ impl Session<'_> {
         &mut self,
         room_id: &str,
         asked: &HistoryRequest,
-    ) -> Result<(HistoryPage, Vec<Message>), Fault> {
+    ) -> Result<(HistoryPage, Vec<Message<Event>>), Fault> {
         self.client.expect_updates(Updates::Details);
-        let answer = self.request(Kind::History, room_id, asked)?;
+        let answer = self.ask(Request::History(asked.clone()).in_room(room_id))?;
         let (answer, details) = answer.map_err(|error| Fault::Target(error.reason))?;
-        Ok((answer.content.parse().unwrap_or_default(), details))
+        Ok((HistoryPage::from_event(answer.content).unwrap_or_default(), details))
     }
 
     /// The client's rooms and conversations.
     fn statistics(&mut self) -> Result<Vec<RoomStatistics>, Halt> {
         let (mut rooms, mut after) = (Vec::new(), None);
         loop {
-            let answer = self.request(Kind::Stats, "", &StatusRequest { after })?;
+            let answer = self.ask(Request::Stats(StatusRequest { after }))?;
             let page: Statistics = content_of(answer).unwrap_or_default();
             rooms.extend(page.rooms);
             match page.next {
@@ -304,7 +308,7 @@ impl Session<'_> {
             let Some(Place::Time(until)) = Place::parse(place) else {
                 return Err(self.fail("MARKREAD", "INVALID_PARAMS", target, "The time is invalid"));
             };
-            match self.request(Kind::Read, &room_id, &ReadMarker { until })? {
+            match self.ask(Request::Read(ReadPosition { until, up_to: None }).in_room(&room_id))? {
                 Ok((_, notices)) if !notices.is_empty() => {
                     // The server lists no conversations without messages.
                     self.last_read = Some((room_id, until));
@@ -348,20 +352,18 @@ impl Session<'_> {
         };
         let deletion =
             Deletion { target: found.message_id, index: Some(index), ..Deletion::default() };
-        if let Err(error) = self.request(Kind::Delete, &room_id, &deletion)? {
+        if let Err(error) = self.ask(Request::Delete(deletion).in_room(&room_id))? {
             return Err(self.fail("REDACT", "REDACT_FORBIDDEN", &about, &error.reason));
         }
         Ok(())
     }
 }
 
-/// `msg` as clients without `draft/event-playback` get it: they are told of a changed topic or a reaction as of an action.
-fn without_events(msg: &Message) -> Cow<'_, Message> {
-    let said = ChatText::parse(msg.content.text());
-    let is_event = said.kind == TextKind::Topic || said.text.is_empty();
-    let Some(action) = said.action().filter(|_| is_event) else { return Cow::Borrowed(msg) };
-    let content = Content::Text(ChatText::action_of(&action));
-    Cow::Owned(Message { content, ..msg.clone() })
+/// `said` as clients without `draft/event-playback` get it: they are told of a changed topic or a reaction as of an action.
+fn without_events(said: &Post) -> Cow<'_, Post> {
+    let is_event = said.kind() == TextKind::Topic || said.text().is_empty();
+    let action = said.action().filter(|_| is_event);
+    action.map_or(Cow::Borrowed(said), |action| Cow::Owned(Draft::action(&action).post()))
 }
 
 #[cfg(test)]

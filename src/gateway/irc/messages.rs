@@ -7,7 +7,7 @@ use super::further_lines::index_of;
 use super::registration::word;
 use super::session::{Halt, Session};
 use crate::domain::ids::{Name, conversation};
-use crate::domain::{Chat, ChatText, Kind, Message, TextKind};
+use crate::protocol::{Chat, Draft, Post, Request, TextKind};
 
 impl Session<'_> {
     /// The room of a target: a channel, or another user. `None` if there cannot be such a target.
@@ -38,8 +38,8 @@ impl Session<'_> {
             _ => format!(":{} 404 {} {target}", self.names.server, self.nick),
         };
         self.client.expect_echo(&id, refusal);
-        let text = chat_text(line, text);
-        let chat = Chat { message_id: &id, sender_id: "", room_id: &room_id, text: &text };
+        let post = post_of(line, text);
+        let chat = Chat { message_id: &id, sender_id: "", room_id: &room_id, text: post.source() };
         self.chats.push_chat(&chat);
         true
     }
@@ -54,8 +54,9 @@ impl Session<'_> {
     /// TAGMSG; and PRIVMSG and NOTICE with a label, to a user, or to several targets.
     pub(super) fn say(&mut self, line: &Line) -> Result<(), Halt> {
         let is_notice = line.command != "PRIVMSG";
-        let text = chat_text(line, line.param(1));
-        if line.params.is_empty() || text.is_empty() && line.command != "TAGMSG" {
+        let post = post_of(line, line.param(1));
+        let is_empty = post.source().is_empty();
+        if line.params.is_empty() || is_empty && line.command != "TAGMSG" {
             return match line.params.len() {
                 _ if is_notice => Ok(()),
                 0 => Err(self.refuse("411", ":No recipient given")),
@@ -70,12 +71,10 @@ impl Session<'_> {
                 }
                 continue;
             };
-            if self.pass_tags(line, &room_id)? || text.is_empty() {
+            if self.pass_tags(line, &room_id)? || is_empty {
                 continue;
             }
-            let mut chat = Message::of(Kind::Chat, "").in_room(room_id);
-            chat.content = (&*text).into();
-            match self.ask(chat)? {
+            match self.ask(Request::Chat(post.clone()).in_room(room_id))? {
                 Ok((_, notices)) => {
                     if self.capabilities.has("echo-message") {
                         self.add_notices(&notices);
@@ -101,7 +100,7 @@ impl Session<'_> {
 }
 
 /// The content of the CHAT for a PRIVMSG, a NOTICE or a TAGMSG. Empty if there is nothing to say.
-fn chat_text(line: &Line, text: &str) -> String {
+fn post_of(line: &Line, text: &str) -> Post {
     // Who is typing is no message.
     let is_told =
         |tag: &&str| tag.starts_with('+') && !tag.starts_with("+typing") && !tag.contains('\u{1}');
@@ -112,19 +111,19 @@ fn chat_text(line: &Line, text: &str) -> String {
         .map(naming_whole_message)
         .collect::<Vec<_>>()
         .join(";");
-    let kind = match line.command.as_str() {
-        "TAGMSG" => return ChatText { tags: &tags, ..ChatText::default() }.to_string(),
-        _ if text.is_empty() => return String::new(),
-        "NOTICE" => TextKind::Notice,
+    let draft = match line.command.as_str() {
+        "TAGMSG" => Draft::words(""),
+        _ if text.is_empty() => return Post::default(),
+        "NOTICE" => Draft::new(TextKind::Notice, text),
         // Clients may leave out the end of an action.
         _ if !text.ends_with('\u{1}')
             && let Some(text) = text.strip_prefix("\u{1}ACTION ") =>
         {
-            return ChatText { tags: &tags, kind: TextKind::Action, text }.to_string();
+            Draft::action(text)
         }
-        _ => TextKind::Words,
+        _ => Draft::words(text),
     };
-    ChatText { tags: &tags, kind, text }.to_string()
+    draft.with_irc_tags(&tags).post()
 }
 
 /// A reply to a further line of a message is a reply to that message.

@@ -9,9 +9,9 @@
 use super::Line;
 use super::registration::word;
 use super::session::{Halt, Session};
-use crate::domain::Kind;
-use crate::domain::content::{Mode, ModeChange, RoomStatus, Rule};
 use crate::domain::ids::Name;
+use crate::protocol::content::{Mode, ModeChange, RoomStatus, Rule};
+use crate::protocol::{Code, Request};
 
 /// The modes of a channel, as the server lists them for clients: lists, with a parameter, with one when set, without.
 pub(super) const CHANNEL_MODES: &str = "Ibe,k,l,imnst";
@@ -120,13 +120,13 @@ impl Session<'_> {
                 return Ok(());
             }
         };
-        match self.request(Kind::Mode, room_id, &Mode { change })? {
+        match self.ask(Request::Mode(Mode { change }).in_room(&**room_id))? {
             Ok((_, notices)) => self.add_notices(&notices),
-            Err(error) if error.code == "INVALID_FIELD" => {
+            Err(error) if error.code == Code::InvalidField => {
                 let param = if mode == 'k' { "*" } else { word(param) };
                 self.reply("696", format_args!("{channel} {mode} {param} :{}", error.reason));
             }
-            Err(error) if error.code == "UNKNOWN_USER" => {
+            Err(error) if error.code == Code::UnknownUser => {
                 self.reply("401", format_args!("{} :{}", word(param), error.reason));
             }
             Err(error) => self.refused_in(&error, room_id)?,

@@ -2,8 +2,8 @@
 
 use super::reply::Reply;
 use super::session::{Halt, Session, content_of};
-use crate::domain::content::{People, PeopleRequest, Person, UserStatus};
-use crate::domain::{Kind, Message};
+use crate::protocol::Request;
+use crate::protocol::content::{People, PeopleRequest, Person, UserStatus};
 
 /// The most names in one PEOPLE.
 const ASKED_MAX: usize = 200;
@@ -16,7 +16,7 @@ impl Session<'_> {
         let mut people = Vec::new();
         for names in names.chunks(ASKED_MAX) {
             let asked = PeopleRequest { names: Some(names.into()), after: None };
-            let answer = self.ask(Message::of(Kind::People, "").with_content(&asked))?;
+            let answer = self.ask(Request::People(asked))?;
             people.extend(content_of::<People>(answer).unwrap_or_default().people);
         }
         Ok(people)

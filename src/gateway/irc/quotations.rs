@@ -5,15 +5,15 @@
 
 use super::further_lines::QUOTATION;
 use super::reply::Reply;
-use super::session::{Halt, Session};
-use crate::domain::content::quotation::{Quotation, QuotationRequest, is_quoting};
-use crate::domain::{ChatText, Kind, Message, TextKind};
+use super::session::{Halt, Session, content_of};
+use crate::protocol::content::quotation::{Quotation, QuotationRequest};
+use crate::protocol::{Draft, Event, Message, Post, TextKind};
 
 const PING_PREFIX: &str = "QUOTATION/";
 
-/// The PING that follows `chat`, if that quotes a message.
-pub(super) fn ping_after(chat: &Message) -> Option<Reply> {
-    let index = chat.seq.filter(|_| is_quoting(chat.content.text()))?;
+/// The PING that follows `chat`, if what it has `said` quotes a message.
+pub(super) fn ping_after(chat: &Message<Event>, said: &Post) -> Option<Reply> {
+    let index = chat.seq.filter(|_| said.is_quoting())?;
     Some(Reply::new(format_args!("PING :{PING_PREFIX}{}/{index}/{}", chat.room_id, chat.sender_id)))
 }
 
@@ -21,20 +21,20 @@ pub(super) fn ping_after(chat: &Message) -> Option<Reply> {
 pub(super) fn chat_named_by(token: &str) -> Option<Message> {
     let (room_id, rest) = token.strip_prefix(PING_PREFIX)?.split_once('/')?;
     let (index, sender) = rest.split_once('/')?;
-    Some(Message { seq: index.parse().ok(), ..Message::of(Kind::Chat, sender).in_room(room_id) })
+    Some(Message { seq: index.parse().ok(), ..Message::chat(sender, "").in_room(room_id) })
 }
 
 impl Session<'_> {
     /// The lines that say what `chat` quotes.
     pub(super) fn quotation_lines(&mut self, chat: &Message) -> Result<Vec<Reply>, Halt> {
         let index = chat.seq.unwrap_or_default();
-        let answer = self.ask(QuotationRequest::quoted_by(&chat.room_id, index))?.ok();
-        let quotation = answer.and_then(|(answer, _)| answer.content.parse::<Quotation>().ok());
+        let answer = self.ask(QuotationRequest::quoted_by(&chat.room_id, index))?;
+        let quotation = content_of::<Quotation>(answer);
         let Some(summary) = quotation.unwrap_or_default().summary() else { return Ok(Vec::new()) };
-        let (tags, text) = (&format!("+draft/reply={index}"), &format!("[quotes] {summary}"));
-        let content = ChatText { tags, kind: TextKind::Notice, text }.to_string();
-        let notice = Message { content: content.as_str().into(), ..chat.clone() };
-        let mut lines = self.names.chat(&notice, self.capabilities, false);
+        let notice = Draft::new(TextKind::Notice, &format!("[quotes] {summary}"))
+            .replying_to(index, false)
+            .post();
+        let mut lines = self.names.chat(chat, &notice, self.capabilities, false);
         self.names.further.name((index, QUOTATION), &mut lines, self.capabilities);
         Ok(lines)
     }

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 
-use crate::domain::content::Update;
+use crate::domain::Index;
 use crate::domain::formatting::unformatted;
 use crate::domain::mentions::exact;
-use crate::domain::{ChatText, Index, Kind, Message};
+use crate::protocol::{Event, Message, Post};
 
 /// How many messages are remembered.
 const QUOTES_MAX: usize = 1024;
@@ -50,15 +50,14 @@ impl Words {
 
 impl Quotes {
     /// Call for each message that the server sends to a client, except in answers.
-    pub(super) fn note(&self, msg: &Message) {
+    pub(super) fn note(&self, msg: &Message<Event>) {
         let Some(index) = msg.seq else { return };
-        let update: Update = match msg.kind() {
-            Kind::Update => msg.content.parse().unwrap_or_default(),
-            Kind::Chat => Update::default(),
-            Kind::Delete => return drop(self.0.lock().remove(&index)),
+        let text = match &msg.content {
+            Event::Update(update) => update.text.as_ref().map_or("", Post::text),
+            Event::Chat(post) => post.text(),
+            Event::Delete => return drop(self.0.lock().remove(&index)),
             _ => return,
         };
-        let text = ChatText::parse(update.text.as_deref().unwrap_or(msg.content.text())).text;
         let mut all = self.0.lock();
         if text.is_empty() && all.contains_key(&index) {
             return;

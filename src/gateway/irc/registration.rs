@@ -19,10 +19,11 @@ use super::revisions::NOTICES;
 use super::session::{Halt, Session};
 use super::users::MONITORED_MAX;
 use super::{Line, VERSION};
-use crate::domain::content::{ClientJoin, ErrorContent, Profile, Rename, Welcome};
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::{Name, partner};
-use crate::domain::{Kind, Message};
+use crate::protocol::content::login::SessionRequest;
+use crate::protocol::content::{ClientJoin, Leave, Profile, Rename, Welcome, Wishes};
+use crate::protocol::{Code, FromEvent, Message, Refusal, Request};
 
 /// The length of a full line of AUTHENTICATE. Another one follows it.
 const SASL_LINE_BYTES: usize = 400;
@@ -184,11 +185,15 @@ impl Session<'_> {
                 }
                 Ok(())
             }
-            Err(error) => Err(match error.code.as_str() {
-                "NAME_IN_USE" => self.refuse_nick("433", &nick, &error.reason),
-                "INVALID_NAME" => self.refuse_nick("432", &nick, &error.reason),
-                "PASSWORD_NEEDED" | "WRONG_PASSWORD" | "CHOOSE_PASSWORD" | "CODE_NEEDED"
-                | "FACTOR_NEEDED" | "PASSWORDS_OFF" => {
+            Err(error) => Err(match error.code {
+                Code::NameInUse => self.refuse_nick("433", &nick, &error.reason),
+                Code::InvalidName => self.refuse_nick("432", &nick, &error.reason),
+                Code::PasswordNeeded
+                | Code::WrongPassword
+                | Code::ChoosePassword
+                | Code::CodeNeeded
+                | Code::FactorNeeded
+                | Code::PasswordsOff => {
                     self.reply("464", format_args!(":{}", error.reason));
                     self.end(error.reason)
                 }
@@ -223,14 +228,15 @@ impl Session<'_> {
         &mut self,
         user: &str,
         password: Option<String>,
-    ) -> Result<Result<bool, ErrorContent>, Halt> {
+    ) -> Result<Result<bool, Refusal>, Halt> {
         self.link.open();
         let profile = Some(self.profile(user));
-        let mut join = serde_json::json!(ClientJoin { password, profile, ..ClientJoin::default() });
-        join["accepts"] = NOTICES.map(Kind::as_str).as_slice().into();
-        let request = Message::of(Kind::ClientJoin, user).with_content(&join);
-        Ok(self.ask(request)?.map(|(answer, _)| {
-            let told = answer.content.parse::<Welcome>().ok();
+        let join =
+            ClientJoin { password: password.map(Into::into), profile, ..ClientJoin::default() };
+        let wishes = Wishes { accepts: NOTICES.into(), ..Wishes::default() };
+        let login = SessionRequest { join, wishes, ..SessionRequest::default() };
+        Ok(self.ask(Message::new(user, Request::ClientJoin(login.into())))?.map(|(answer, _)| {
+            let told = Welcome::from_event(answer.content);
             let missed_since = told.as_ref().and_then(|told| told.missed_since);
             let is_authenticated = told.is_some_and(|told| told.authenticated);
             self.missed = missed_since.map(Missed::new);
@@ -275,7 +281,7 @@ impl Session<'_> {
         match self.log_in(&user, Some(password))? {
             Ok(false) => {
                 // The client has not asked to be a guest with this name. Before the welcome, the connection outlasts the session.
-                if let Err(error) = self.ask(Message::of(Kind::ClientLeave, ""))? {
+                if let Err(error) = self.ask(Request::ClientLeave(Leave::default()))? {
                     return self.end_registration(&error.reason);
                 }
                 self.reply("904", ":This server has no accounts");
@@ -347,7 +353,7 @@ impl Session<'_> {
             return Ok(());
         }
         if !nick.eq_ignore_ascii_case(&self.nick)
-            && let Err(error) = self.request(Kind::Rename, "", &Rename { name })?
+            && let Err(error) = self.ask(Request::Rename(Rename { name }))?
         {
             return Err(self.refuse("433", format_args!("{nick} :{}", error.reason)));
         }

@@ -12,12 +12,15 @@ use super::quotations::ping_after;
 use super::quotes::Quotes;
 use super::reply::{Reply, time_text};
 use super::split::split;
-use crate::domain::content::{
-    Away, Entrant, ErrorContent, Kick, Leave, Mode, Position, ReadMarker, Rename, TopicChange,
-    Users,
-};
 use crate::domain::ids::{Name, partner, partners};
-use crate::domain::{ChatText, Kind, Message, TextKind};
+use crate::protocol::content::{
+    Away, Entrant, Kick, Leave, Mode, Position, ReadPosition, Rename, TopicChange, Users,
+};
+use crate::protocol::{Draft, Event, Message, Post, TextKind};
+
+/// The tokens of the PINGs that stand for the notices ROOMS and PEOPLE.
+pub(super) const ROOMS_CHANGED: &str = "ROOMS";
+pub(super) const PEOPLE_CHANGED: &str = "PEOPLE";
 
 /// Names for lines.
 #[derive(Clone, Debug)]
@@ -68,15 +71,15 @@ impl Names {
     }
 
     /// The lines about `msg`. None if the client is not told.
-    pub(super) fn lines(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
-        match msg.kind() {
-            Kind::Chat => {
-                let mut lines = self.stored_lines(msg, capabilities);
-                lines.extend(ping_after(msg));
+    pub(super) fn lines(&self, msg: &Message<Event>, capabilities: Capabilities) -> Vec<Reply> {
+        match &msg.content {
+            Event::Chat(said) => {
+                let mut lines = self.stored_lines(msg, said, capabilities);
+                lines.extend(ping_after(msg, said));
                 lines
             }
-            Kind::Update => self.update(msg, capabilities).unwrap_or_default(),
-            Kind::Delete if capabilities.has("draft/message-redaction") => {
+            Event::Update(update) => self.update(msg, update, capabilities).unwrap_or_default(),
+            Event::Delete if capabilities.has("draft/message-redaction") => {
                 let Some(index) = msg.seq else { return Vec::new() };
                 let start = format!(":{} REDACT {}", self.source(&msg.sender_id), channel(msg));
                 let names =
@@ -85,17 +88,19 @@ impl Names {
                     .map(|name| tagged(format!("{start} {name}"), msg, capabilities, false))
                     .collect()
             }
-            Kind::Typing if capabilities.has("message-tags") => {
+            Event::Typing(_) if capabilities.has("message-tags") => {
                 let line = format!(":{} TAGMSG {}", self.source(&msg.sender_id), channel(msg));
                 vec![Reply::new(line).tagged("+typing", "active")]
             }
             // The thread of the connection waits for a line. The client's PONG makes it ask what has changed.
-            Kind::Rooms => vec![Reply::new("PING :ROOMS")],
-            Kind::People if capabilities.has("setname") => vec![Reply::new("PING :PEOPLE")],
-            kind => {
+            Event::RoomsChanged => vec![Reply::new(format_args!("PING :{ROOMS_CHANGED}"))],
+            Event::PeopleChanged(_) if capabilities.has("setname") => {
+                vec![Reply::new(format_args!("PING :{PEOPLE_CHANGED}"))]
+            }
+            event => {
                 let text =
                     self.change(msg, capabilities).or_else(|| self.notice(msg, capabilities));
-                text.map(|text| tagged(text, msg, capabilities, kind == Kind::Topic))
+                text.map(|text| tagged(text, msg, capabilities, matches!(event, Event::Topic(_))))
                     .into_iter()
                     .collect()
             }
@@ -103,26 +108,34 @@ impl Names {
     }
 
     /// The lines about `msg` for the client that has sent it. That client knows what it has replied to, and expects only its own line back.
-    pub(super) fn echo(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
-        if msg.kind() != Kind::Chat {
-            return self.lines(msg, capabilities);
-        }
-        let mut lines = self.content_lines(msg, capabilities);
-        lines.extend(ping_after(msg));
+    pub(super) fn echo(&self, msg: &Message<Event>, capabilities: Capabilities) -> Vec<Reply> {
+        let Event::Chat(said) = &msg.content else { return self.lines(msg, capabilities) };
+        let mut lines = self.content_lines(msg, said, capabilities);
+        lines.extend(ping_after(msg, said));
         lines
     }
 
-    /// The lines of the stored CHAT `msg`, without its quotation.
-    pub(super) fn stored_lines(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
-        let mut lines = self.content_lines(msg, capabilities);
-        lines.extend(self.replied_to(msg, capabilities));
+    /// The lines of the stored CHAT `msg`, which has `said` this, without its quotation.
+    pub(super) fn stored_lines<C>(
+        &self,
+        msg: &Message<C>,
+        said: &Post,
+        capabilities: Capabilities,
+    ) -> Vec<Reply> {
+        let mut lines = self.content_lines(msg, said, capabilities);
+        lines.extend(self.replied_to(msg, said, capabilities));
         lines
     }
 
     /// The text of the stored CHAT `msg`, and the link to its files.
-    fn content_lines(&self, msg: &Message, capabilities: Capabilities) -> Vec<Reply> {
-        let mut lines = self.chat(msg, capabilities, true);
-        lines.extend(self.link(msg, capabilities));
+    fn content_lines<C>(
+        &self,
+        msg: &Message<C>,
+        said: &Post,
+        capabilities: Capabilities,
+    ) -> Vec<Reply> {
+        let mut lines = self.chat(msg, said, capabilities, true);
+        lines.extend(self.link(msg, said, capabilities));
         if let (Some(index), [_, further @ ..]) = (msg.seq, &mut lines[..]) {
             self.further.name((index, TEXT), further, capabilities);
         }
@@ -130,34 +143,31 @@ impl Names {
     }
 
     /// The line about a change of a room or its members.
-    fn change(&self, msg: &Message, capabilities: Capabilities) -> Option<String> {
+    fn change(&self, msg: &Message<Event>, capabilities: Capabilities) -> Option<String> {
         let (source, room) = (self.source(&msg.sender_id), channel(msg));
-        Some(match msg.kind() {
-            Kind::JoinRoom if capabilities.has("extended-join") => {
-                let Entrant { logged_in, real_name } = msg.content.parse().unwrap_or_default();
+        Some(match &msg.content {
+            Event::JoinRoom(entrant) if capabilities.has("extended-join") => {
+                let Entrant { logged_in, real_name } = entrant.clone().unwrap_or_default();
                 let account =
                     if logged_in { msg.sender_id.to_ascii_lowercase() } else { "*".into() };
                 let real_name = if real_name.is_empty() { &msg.sender_id } else { &real_name };
                 format!(":{source} JOIN {room} {account} :{real_name}")
             }
-            Kind::JoinRoom => format!(":{source} JOIN {room}"),
-            Kind::LeaveRoom => match msg.content.parse().unwrap_or_default() {
+            Event::JoinRoom(_) => format!(":{source} JOIN {room}"),
+            Event::LeaveRoom(leave) => match leave.clone().unwrap_or_default() {
                 Leave { reason, quits: true } => format!(":{source} QUIT :{reason}"),
                 Leave { reason, .. } if reason.is_empty() => format!(":{source} PART {room}"),
                 Leave { reason, .. } => format!(":{source} PART {room} :{reason}"),
             },
-            Kind::Topic => {
-                let TopicChange { text } = msg.content.parse().unwrap_or_default();
+            Event::Topic(TopicChange { text }) => {
                 format!(":{source} TOPIC {room} :{text}")
             }
-            Kind::Mode => {
-                let Mode { change } = msg.content.parse().ok()?;
-                let text = Some(change_text(&change)).filter(|text| !text.is_empty())?;
+            Event::Mode(Mode { change }) => {
+                let text = Some(change_text(change)).filter(|text| !text.is_empty())?;
                 format!(":{source} MODE {room} {text}")
             }
-            Kind::Kick => {
-                let Kick { user, reason } = msg.content.parse().ok()?;
-                let reason = if reason.is_empty() { &msg.sender_id } else { &reason };
+            Event::Kick(Kick { user, reason }) => {
+                let reason = if reason.is_empty() { &msg.sender_id } else { reason };
                 format!(":{source} KICK {room} {user} :{reason}")
             }
             _ => return None,
@@ -165,70 +175,66 @@ impl Names {
     }
 
     /// The line about a user or the connection.
-    fn notice(&self, msg: &Message, capabilities: Capabilities) -> Option<String> {
+    fn notice(&self, msg: &Message<Event>, capabilities: Capabilities) -> Option<String> {
         let (server, source) = (&self.server, self.source(&msg.sender_id));
-        Some(match msg.kind() {
-            Kind::Away if capabilities.has("away-notify") => {
-                match msg.content.parse::<Away>().unwrap_or_default().text {
-                    text if text.is_empty() => format!(":{source} AWAY"),
-                    text => format!(":{source} AWAY :{text}"),
+        Some(match &msg.content {
+            Event::Away(Away { text }) if capabilities.has("away-notify") => {
+                if text.is_empty() {
+                    format!(":{source} AWAY")
+                } else {
+                    format!(":{source} AWAY :{text}")
                 }
             }
-            Kind::Rename => {
-                let Rename { name } = msg.content.parse().ok()?;
+            Event::Rename(Rename { name }) => {
                 format!(":{source} NICK {name}")
             }
-            Kind::Read if capabilities.has("draft/read-marker") => {
-                let ReadMarker { until } = msg.content.parse().unwrap_or_default();
-                format!(":{server} MARKREAD {} timestamp={}", channel(msg), time_text(until))
+            Event::Read(ReadPosition { until, .. }) if capabilities.has("draft/read-marker") => {
+                format!(":{server} MARKREAD {} timestamp={}", channel(msg), time_text(*until))
             }
-            Kind::Users => {
-                let Users { users, changed, .. } = msg.content.parse().unwrap_or_default();
-                match users.first() {
-                    Some(user) if changed => {
-                        let is_told = capabilities.has("setname");
-                        return is_told
-                            .then(|| format!(":{source} SETNAME :{}", user.profile.real_name));
-                    }
-                    Some(_) => format!(":{server} 730 * :{source}"),
-                    None => format!(":{server} 731 * :{}", msg.sender_id),
+            Event::Users(Users { users, changed, .. }) => match users.first() {
+                Some(user) if *changed => {
+                    let is_told = capabilities.has("setname");
+                    return is_told
+                        .then(|| format!(":{source} SETNAME :{}", user.profile.real_name));
                 }
-            }
-            Kind::Heartbeat => format!("PING {server}"),
-            Kind::Error => {
-                let error: ErrorContent = msg.content.parse().ok()?;
-                format!("ERROR :{}", error.reason)
-            }
+                Some(_) => format!(":{server} 730 * :{source}"),
+                None => format!(":{server} 731 * :{}", msg.sender_id),
+            },
+            Event::Heartbeat => format!("PING {server}"),
+            Event::Error(error) => format!("ERROR :{}", error.reason),
             _ => return None,
         })
     }
 
-    /// A CHAT: as many lines as its text needs. Only a stored one `is_named`.
-    pub(super) fn chat(
+    /// What the sender of `msg` has `said`: as many lines as the text needs. Only a stored one `is_named`.
+    pub(super) fn chat<C>(
         &self,
-        msg: &Message,
+        msg: &Message<C>,
+        said: &Post,
         capabilities: Capabilities,
         is_named: bool,
     ) -> Vec<Reply> {
         let (source, target) = (self.source(&msg.sender_id), channel(msg));
-        let said = ChatText::parse(msg.content.text());
+
         let has_tags = capabilities.has("message-tags");
-        let command = match said.kind {
-            TextKind::Invite if is_invitation(msg, said.text) => "INVITE",
+        let command = match said.kind() {
+            TextKind::Invite if is_invitation(msg, said.text()) => "INVITE",
             TextKind::Words | TextKind::Action | TextKind::Invite => "PRIVMSG",
             TextKind::Notice => "NOTICE",
             TextKind::Topic => "TOPIC",
         };
         let start = format!(":{source} {command} {target} :");
-        let lines = match said.kind {
-            TextKind::Topic => vec![start + said.text],
-            TextKind::Action if said.text.is_empty() => vec![start + &ChatText::action_of("")],
-            _ if said.text.is_empty() && !said.tags.is_empty() => {
+        let lines = match said.kind() {
+            TextKind::Topic => vec![start + said.text()],
+            TextKind::Action if said.text().is_empty() => {
+                vec![start + Draft::action("").post().source()]
+            }
+            _ if said.text().is_empty() && said.has_tags() => {
                 has_tags.then(|| format!(":{source} TAGMSG {target}")).into_iter().collect()
             }
             kind => {
                 let room = REST_BYTES_MAX.saturating_sub(start.len());
-                let parts = split(said.text, kind == TextKind::Action, room);
+                let parts = split(said.text(), kind == TextKind::Action, room);
                 parts.iter().map(|part| [&*start, part].concat()).collect()
             }
         };
@@ -244,7 +250,7 @@ impl Names {
 }
 
 /// `line` with the time of `msg`, and with its name if it `is_named`.
-fn tagged(line: String, msg: &Message, capabilities: Capabilities, is_named: bool) -> Reply {
+fn tagged<C>(line: String, msg: &Message<C>, capabilities: Capabilities, is_named: bool) -> Reply {
     let mut line = Reply::new(line);
     if let Some(ms) = msg.timestamp.filter(|_| capabilities.has("server-time")) {
         line = line.tagged("time", time_text(ms));
@@ -256,7 +262,7 @@ fn tagged(line: String, msg: &Message, capabilities: Capabilities, is_named: boo
 }
 
 /// The name of a message for IRC clients: its index in the log, or in the design `ring` its id.
-pub(super) fn message_name(msg: &Message) -> String {
+pub(super) fn message_name<C>(msg: &Message<C>) -> String {
     match (&msg.seq, &msg.position) {
         (Some(seq), _) | (None, Some(Position::Sequence(seq))) => seq.to_string(),
         _ => msg.message_id.replace([';', ' ', '\\'], "-"),
@@ -264,13 +270,13 @@ pub(super) fn message_name(msg: &Message) -> String {
 }
 
 /// Whether `msg` invites one user to one channel. Some clients follow an invitation.
-fn is_invitation(msg: &Message, text: &str) -> bool {
+fn is_invitation<C>(msg: &Message<C>, text: &str) -> bool {
     partner(&msg.room_id, &msg.sender_id).is_some()
         && text.strip_prefix('#').is_some_and(Name::is_valid)
 }
 
 /// The channel of the room of `msg`, or the user who receives this private message.
-fn channel(msg: &Message) -> String {
+fn channel<C>(msg: &Message<C>) -> String {
     // An imported conversation may have messages of a bot. Clients show those under their sender, whichever user they name.
     match partner(&msg.room_id, &msg.sender_id).or_else(|| Some(partners(&msg.room_id)?.0)) {
         Some(partner) => partner.into(),
@@ -282,11 +288,12 @@ fn channel(msg: &Message) -> String {
 mod tests {
     use super::super::split::{LINES_MAX, REST};
     use super::*;
+    use crate::network::translator::notice_in;
 
     fn lines(json: &str, capabilities: &str) -> Vec<String> {
         let names = Names::new("n1", "test");
         let capabilities = Capabilities::default().after(capabilities).unwrap();
-        let lines = names.lines(&Message::deserialize(json).unwrap(), capabilities);
+        let lines = names.lines(&notice_in(json.as_bytes()).unwrap(), capabilities);
         lines.iter().map(|line| String::from_utf8(line.to_line()).unwrap()).collect()
     }
 

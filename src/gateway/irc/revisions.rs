@@ -5,13 +5,15 @@ use super::client::Updates;
 use super::further_lines::index_of;
 use super::registration::word;
 use super::session::{Halt, Session, content_of};
-use crate::domain::content::{Edit, HistoryPage, HistoryRequest, React};
+use crate::domain::Index;
 use crate::domain::emoji::as_reaction;
-use crate::domain::{ChatText, Index, Kind, Message, TextKind};
+use crate::protocol::content::controls::Revision;
+use crate::protocol::content::{HistoryPage, HistoryRequest, React, Typing};
+use crate::protocol::{OptIn, Request, TextKind};
 
 /// The notices that the gateway asks for.
-pub(super) const NOTICES: [Kind; 5] =
-    [Kind::Site, Kind::Update, Kind::Typing, Kind::Rooms, Kind::People];
+pub(super) const NOTICES: [OptIn; 5] =
+    [OptIn::Site, OptIn::Update, OptIn::Typing, OptIn::Rooms, OptIn::People];
 
 /// Among how many of the last messages EDIT looks for the user's own.
 const SEARCHED_MAX: u32 = 100;
@@ -28,10 +30,10 @@ impl Session<'_> {
             return Ok(false);
         }
         if line.tag("+typing") == Some("active") {
-            self.tell(Message::of(Kind::Typing, "").in_room(room_id));
+            self.tell(Request::Typing(Typing { thread: None }).in_room(room_id));
         }
         let Some(react) = reaction_of(line) else { return Ok(false) };
-        let request = Message::of(Kind::React, "").in_room(room_id).with_content(&react);
+        let request = Request::React(react).in_room(room_id);
         self.client.expect_updates(Updates::OwnReactions);
         let Ok((_, notices)) = self.ask(request)? else { return Ok(false) };
         if self.capabilities.has("echo-message") {
@@ -50,22 +52,24 @@ impl Session<'_> {
             return Err(self.fail("EDIT", "UNKNOWN_MSGID", &about, "There is no such message"));
         };
         // People leave out the colon before the text.
-        let edit = Edit { index, text: line.params[2..].join(" ") };
-        let answer = self.ask(Message::of(Kind::Edit, "").in_room(room_id).with_content(&edit))?;
-        answer.map(drop).map_err(|error| self.fail("EDIT", &error.code, &about, &error.reason))
+        let edit = Revision { index, text: line.params[2..].join(" "), ..Revision::default() };
+        let answer = self.ask(Request::Edit(edit).in_room(room_id))?;
+        answer
+            .map(drop)
+            .map_err(|error| self.fail("EDIT", error.code.as_str(), &about, &error.reason))
     }
 
     fn last_own(&mut self, room_id: &str) -> Result<Option<Index>, Halt> {
         let mut asked = HistoryRequest { last: Some(SEARCHED_MAX), ..HistoryRequest::default() };
         let mut last = None;
         loop {
-            let answer = self.request(Kind::History, room_id, &asked)?;
+            let answer = self.ask(Request::History(asked.clone()).in_room(room_id))?;
             let page: HistoryPage = content_of(answer).unwrap_or_default();
             let own = page.messages.iter().rfind(|msg| {
-                let said = ChatText::parse(msg.content.text());
+                let said = msg.post();
                 msg.sender_id.eq_ignore_ascii_case(&self.nick)
-                    && said.kind != TextKind::Topic
-                    && !said.text.is_empty()
+                    && said.kind() != TextKind::Topic
+                    && !said.text().is_empty()
             });
             last = own.and_then(|msg| msg.seq).or(last);
             if page.next.is_none() {

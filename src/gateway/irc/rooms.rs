@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use super::Line;
 use super::registration::word;
 use super::session::{Halt, Session, content_of};
-use crate::domain::content::{
-    ClusterStatus, Entrant, ErrorContent, JoinRoom, Joined, Kick, Leave, Mode, ModeChange,
-    RoomStatus, Rule, StatusRequest, Topic, TopicChange, matches_mask,
-};
 use crate::domain::ids::{Name, conversation};
-use crate::domain::{ChatText, Content, Kind, Message, TextKind};
+use crate::protocol::content::{
+    ClusterStatus, Entrant, JoinRoom, Joined, Kick, Leave, Mode, ModeChange, RoomStatus, Rule,
+    StatusRequest, Topic, TopicChange, matches_mask,
+};
+use crate::protocol::{Code, Draft, Event, FromEvent, Message, Refusal, Request, TextKind};
 
 impl Session<'_> {
     /// The room of `channel`, or the answer that there cannot be one.
@@ -27,7 +27,7 @@ impl Session<'_> {
 
     /// The state of a room. `None` if it does not exist, or the client may not know it.
     pub(super) fn status_of(&mut self, room_id: &Name) -> Result<Option<RoomStatus>, Halt> {
-        let request = Message::of(Kind::Status, "").in_room(&**room_id);
+        let request = Request::Status(StatusRequest::default()).in_room(&**room_id);
         Ok(content_of(self.ask(request)?).and_then(|mut status: ClusterStatus| status.rooms.pop()))
     }
 
@@ -40,7 +40,7 @@ impl Session<'_> {
     ) -> Result<(), Halt> {
         let mut after = None;
         loop {
-            let answer = self.request(Kind::Status, room_id, &StatusRequest { after })?;
+            let answer = self.ask(Request::Status(StatusRequest { after }).in_room(room_id))?;
             let Some(status) = content_of::<ClusterStatus>(answer) else { return Ok(()) };
             status.rooms.iter().try_for_each(|room| tell(self, room))?;
             after = self.next_part(status.next);
@@ -51,8 +51,8 @@ impl Session<'_> {
     }
 
     /// Adds the answer to a request of somebody who is no moderator or no member.
-    pub(super) fn refused_in(&mut self, error: &ErrorContent, room_id: &Name) -> Result<(), Halt> {
-        if error.code == "NOT_A_MEMBER" && self.status_of(room_id)?.is_none() {
+    pub(super) fn refused_in(&mut self, error: &Refusal, room_id: &Name) -> Result<(), Halt> {
+        if error.code == Code::NotAMember && self.status_of(room_id)?.is_none() {
             self.reply("403", format_args!("#{room_id} :No such channel"));
         } else {
             self.refused(error, "482", &format!("#{room_id}"));
@@ -67,8 +67,9 @@ impl Session<'_> {
         for channel in line.param(0).split(',') {
             let Some(room_id) = self.room(channel) else { continue };
             let key = keys.next().map(str::to_string);
-            let join = JoinRoom { history: Some(0), key, ..JoinRoom::default() };
-            if rooms.insert(room_id.clone()) && self.enter(&room_id, &join, &entrant)? {
+            let join =
+                JoinRoom { history: Some(0), key: key.map(Into::into), ..JoinRoom::default() };
+            if rooms.insert(room_id.clone()) && self.enter(&room_id, join, &entrant)? {
                 self.follow(&room_id, false)?;
             }
         }
@@ -88,22 +89,22 @@ impl Session<'_> {
     pub(super) fn enter(
         &mut self,
         room_id: &Name,
-        join: &JoinRoom,
+        join: JoinRoom,
         entrant: &Entrant,
     ) -> Result<bool, Halt> {
         self.client.hold();
         self.names.quotes.forget(|room| room == &**room_id);
         let channel = &*format!("#{room_id}");
-        let answer = match self.request(Kind::JoinRoom, room_id, join)? {
+        let answer = match self.ask(Request::JoinRoom(join).in_room(&**room_id))? {
             Ok((answer, _)) => answer,
             Err(error) => {
                 self.refused(&error, "473", channel);
                 return Ok(false);
             }
         };
-        let joined: Joined = answer.content.parse().unwrap_or_default();
-        let notice = Message::of(Kind::JoinRoom, &*self.nick).in_room(&**room_id);
-        self.add_notices(&[notice.with_content(entrant)]);
+        let joined = Joined::from_event(answer.content).unwrap_or_default();
+        let notice = Message::new(&self.nick, Event::JoinRoom(Some(entrant.clone())));
+        self.add_notices(&[notice.in_room(&**room_id)]);
         if let Some(topic) = &joined.topic {
             self.add_topic(channel, topic);
         }
@@ -120,11 +121,11 @@ impl Session<'_> {
         for channel in line.param(0).split(',') {
             let Some(room_id) = self.room(channel) else { continue };
             let leave = Leave { reason: line.param(1).into(), quits: false };
-            let request =
-                Message::of(Kind::LeaveRoom, &*self.nick).in_room(&*room_id).with_content(&leave);
-            match self.ask(request.clone())? {
+            let notice =
+                Message::new(&self.nick, Event::LeaveRoom(Some(leave.clone()))).in_room(&*room_id);
+            match self.ask(Request::LeaveRoom(leave).in_room(&*room_id))? {
                 Ok(_) => {
-                    self.add_notices(&[request]);
+                    self.add_notices(&[notice]);
                     self.follow(&room_id, true)?;
                 }
                 Err(error) => self.refused(&error, "403", channel),
@@ -138,7 +139,7 @@ impl Session<'_> {
         let Some(room_id) = self.room(channel) else { return Ok(()) };
         if let Some(text) = line.params.get(1) {
             let change = TopicChange { text: (*text).into() };
-            match self.request(Kind::Topic, &room_id, &change)? {
+            match self.ask(Request::Topic(change).in_room(&*room_id))? {
                 Ok((_, notices)) => self.add_notices(&notices),
                 Err(error) => self.refused_in(&error, &room_id)?,
             }
@@ -242,7 +243,7 @@ impl Session<'_> {
             user.name.parse().ok().filter(|_| is_moderator && !status.rules.is_empty())
         {
             let change = ModeChange::Rule(Rule::Invited(name));
-            if let Err(error) = self.request(Kind::Mode, &room_id, &Mode { change })? {
+            if let Err(error) = self.ask(Request::Mode(Mode { change }).in_room(&*room_id))? {
                 self.refused(&error, "482", channel);
                 return Ok(());
             }
@@ -250,10 +251,8 @@ impl Session<'_> {
         if user.logged_in && self.invite_account(nick, &room_id)? {
             return Ok(());
         }
-        let mut chat = Message::of(Kind::Chat, "").in_room(conversation(&own, &user.name));
-        let text = ChatText::new(TextKind::Invite, &format!("#{room_id}")).to_string();
-        chat.content = Content::Text(text);
-        match self.ask(chat)? {
+        let invitation = Draft::new(TextKind::Invite, &format!("#{room_id}")).post();
+        match self.ask(Request::Chat(invitation).in_room(conversation(&own, &user.name)))? {
             Ok(_) => self.reply("341", format_args!("{nick} #{room_id}")),
             Err(error) => self.refused(&error, "401", nick),
         }
@@ -269,9 +268,9 @@ impl Session<'_> {
                 continue;
             };
             let kick = Kick { user: name, reason: line.param(2).into() };
-            match self.request(Kind::Kick, &room_id, &kick)? {
+            match self.ask(Request::Kick(kick).in_room(&*room_id))? {
                 Ok((_, notices)) => self.add_notices(&notices),
-                Err(error) if error.code == "UNKNOWN_USER" => {
+                Err(error) if error.code == Code::UnknownUser => {
                     self.reply("441", format_args!("{user} {channel} :{}", error.reason));
                 }
                 Err(error) => self.refused_in(&error, &room_id)?,

@@ -6,22 +6,19 @@ use std::fmt::Display;
 use std::mem;
 use std::time::{Duration, Instant};
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
-
 use super::account::Account;
 use super::capabilities::Capabilities;
 use super::client::{Answer, Client};
 use super::history::Missed;
 use super::quotations::chat_named_by;
 use super::registration::{Registration, word};
-use super::render::Names;
+use super::render::{Names, PEOPLE_CHANGED, ROOMS_CHANGED};
 use super::reply::{Reply, list};
 use super::{LINE_BYTES_MAX, Line, Link, is_too_long};
-use crate::domain::content::{ClientHeartbeat, ErrorContent, Leave};
-use crate::domain::{Kind, Message};
-use crate::error::RequestError;
+use crate::domain::checked::check_numbers;
 use crate::network::Batch;
+use crate::protocol::content::{ClientHeartbeat, Leave};
+use crate::protocol::{Code, Event, FromEvent, Message, Refusal, Request};
 
 /// How long an answer may take. Then the client should try another server.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(6);
@@ -132,7 +129,8 @@ impl<'a> Session<'a> {
         let line = line.strip_suffix(b"\n").unwrap_or(line);
         let line = line.strip_suffix(b"\r").unwrap_or(line);
         let is_whole = !is_too_long(line);
-        let (text, is_utf8) = decoded(&line[..line.len().min(LINE_BYTES_MAX)]);
+        let text = String::from_utf8_lossy(&line[..line.len().min(LINE_BYTES_MAX)]);
+        let is_utf8 = matches!(text, Cow::Borrowed(_));
         let line = Line::parse(text.trim_end_matches('\0'));
         let label = line.tag("label").filter(|_| self.capabilities.has("labeled-response"));
         if is_whole && line.command.is_empty() {
@@ -152,7 +150,7 @@ impl<'a> Session<'a> {
         } else if is_utf8 {
             self.carry_out(&line)
         } else {
-            self.carry_out_latin1(&line)
+            self.carry_out_garbled(&line)
         };
         self.finish(label);
         if done == Err(Halt::Ended) { done } else { self.catch_up() }
@@ -160,12 +158,12 @@ impl<'a> Session<'a> {
 
     /// A line that is not UTF-8 is refused, so that the user can say it again. But clients send some lines only once, by themselves, and
     /// would wait in vain: those are carried out.
-    fn carry_out_latin1(&mut self, line: &Line) -> Result<(), Halt> {
+    fn carry_out_garbled(&mut self, line: &Line) -> Result<(), Halt> {
         let command = word(&line.command);
         if self.is_registered() && !matches!(command, "PART" | "PING" | "PONG" | "QUIT") {
             return Err(self.fail(command, "INVALID_UTF8", "", "Only UTF-8 is accepted"));
         }
-        let text = "This line was read as Latin-1; set your client to UTF-8";
+        let text = "This line is not UTF-8, so some characters are lost; set your client to UTF-8";
         self.add(format_args!(":{} WARN {command} INVALID_UTF8 :{text}", self.names.server));
         self.carry_out(line)
     }
@@ -277,7 +275,7 @@ impl<'a> Session<'a> {
     }
 
     /// Adds what `notices` of the client's own request are.
-    pub(super) fn add_notices(&mut self, notices: &[Message]) {
+    pub(super) fn add_notices(&mut self, notices: &[Message<Event>]) {
         for msg in notices {
             self.replies.extend(self.names.echo(msg, self.capabilities));
         }
@@ -326,13 +324,13 @@ impl<'a> Session<'a> {
     }
 
     /// Sends `request` and waits for the answer.
-    pub(super) fn ask(&mut self, request: Message) -> Result<Answer, Halt> {
-        let is_login = request.kind() == Kind::ClientJoin;
+    pub(super) fn ask(&mut self, request: impl Into<Message<Request>>) -> Result<Answer, Halt> {
+        let request = request.into();
+        let is_login = matches!(request.content, Request::ClientJoin(_));
         let deadline = now() + if is_login { LOGIN_TIMEOUT } else { ANSWER_TIMEOUT };
         let id = self.next_id();
         self.client.expect_answer(&id);
-        // The server relies on the checks that the requests of other clients pass when they are parsed.
-        self.pass_on(Message::receive(&request.with_id(id).to_frame()));
+        self.pass_on(request.with_id(id));
         loop {
             if let Some(answer) = self.client.take_answer() {
                 return Ok(answer);
@@ -341,25 +339,18 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// [`ask`](Self::ask) for a request with a content. `room_id` is empty if it is about no room.
-    pub(super) fn request(
-        &mut self,
-        message_type: Kind,
-        room_id: &str,
-        content: &impl Serialize,
-    ) -> Result<Answer, Halt> {
-        self.ask(Message::of(message_type, "").in_room(room_id).with_content(content))
-    }
-
     /// Sends `request`, which has no answer. With an id, its refusal does not reach the client.
-    pub(super) fn tell(&mut self, request: Message) {
+    pub(super) fn tell(&mut self, request: Message<Request>) {
         let id = self.next_id();
-        self.pass_on(Message::receive(&request.with_id(id).to_frame()));
+        self.pass_on(request.with_id(id));
     }
 
-    fn pass_on(&self, request: Result<Message, RequestError>) {
+    fn pass_on(&self, request: Message<Request>) {
         let mut batch = Batch::default();
-        batch.push(request);
+        match check_indexes(&request.content) {
+            Ok(()) => batch.push_request(request),
+            Err(refusal) => batch.push(Err(request.map(|_| refusal).into())),
+        }
         self.link.pass_on(&batch);
     }
 
@@ -385,15 +376,15 @@ impl<'a> Session<'a> {
     }
 
     /// Adds the answer to a request that was refused: `number` and `about` are those of the usual refusal of this command.
-    pub(super) fn refused(&mut self, error: &ErrorContent, number: &str, about: &str) {
-        let number = match error.code.as_str() {
-            "NOT_A_MEMBER" => "442",
-            "ROOM_FULL" => "471",
-            "INVITE_NEEDED" => "473",
-            "BANNED" => "474",
-            "ROOM_KEY_NEEDED" => "475",
-            "NOT_ALLOWED" | "INVALID_NAME" | "UNKNOWN_USER" | "MISSING_FIELD" => number,
-            "TOO_MANY_ROOMS" => "405",
+    pub(super) fn refused(&mut self, error: &Refusal, number: &str, about: &str) {
+        let number = match error.code {
+            Code::NotAMember => "442",
+            Code::RoomFull => "471",
+            Code::InviteNeeded => "473",
+            Code::Banned => "474",
+            Code::RoomKeyNeeded => "475",
+            Code::NotAllowed | Code::InvalidName | Code::UnknownUser | Code::MissingField => number,
+            Code::TooManyRooms => "405",
             _ => "400",
         };
         self.reply(number, format_args!("{about} :{}", error.reason));
@@ -405,8 +396,8 @@ impl<'a> Session<'a> {
             return Err(self.refuse("409", ":No origin specified"));
         };
         if self.is_registered() {
-            let current = ClientHeartbeat { latest: true };
-            let answer = self.request(Kind::Heartbeat, "", &current)?;
+            let current = ClientHeartbeat { latest: true, screen: None };
+            let answer = self.ask(Request::Heartbeat(current))?;
             answer.map_err(|error| self.end(error.reason))?;
         }
         self.add(format_args!(":{0} PONG {0} :{token}", self.names.server));
@@ -417,9 +408,9 @@ impl<'a> Session<'a> {
     fn take_pong(&mut self, line: &Line) -> Result<(), Halt> {
         self.pong();
         if let Some(account) = &mut self.account {
-            account.is_stale |= line.params.contains(&Kind::Rooms.as_str());
+            account.is_stale |= line.params.contains(&ROOMS_CHANGED);
         }
-        if line.params.contains(&Kind::People.as_str()) {
+        if line.params.contains(&PEOPLE_CHANGED) {
             self.tell_display_names()?;
         }
         let quoting = line.params.iter().copied().find_map(chat_named_by);
@@ -433,7 +424,7 @@ impl<'a> Session<'a> {
     /// Sends a sign of life.
     fn pong(&mut self) {
         if self.is_registered() {
-            self.pass_on(Ok(Message::of(Kind::Heartbeat, "")));
+            self.pass_on(Request::Heartbeat(ClientHeartbeat::default()).into());
         }
     }
 
@@ -447,22 +438,28 @@ impl<'a> Session<'a> {
     pub(super) fn leave(&mut self) {
         if self.is_registered() {
             let leave = Leave { reason: mem::take(&mut self.reason), quits: false };
-            self.pass_on(Ok(Message::of(Kind::ClientLeave, "").with_content(&leave)));
+            self.pass_on(Request::ClientLeave(leave).into());
         }
     }
 }
 
 /// The content of an answer that is no refusal.
-pub(super) fn content_of<T: DeserializeOwned>(answer: Answer) -> Option<T> {
-    answer.ok()?.0.content.parse().ok()
+pub(super) fn content_of<T: FromEvent>(answer: Answer) -> Option<T> {
+    T::from_event(answer.ok()?.0.content)
 }
 
-/// The text of `line`, and whether it is UTF-8. Otherwise it is read as Latin-1.
-fn decoded(line: &[u8]) -> (Cow<'_, str>, bool) {
-    match str::from_utf8(line) {
-        Ok(text) => (text.into(), true),
-        Err(_) => (line.iter().copied().map(char::from).collect(), false),
-    }
+/// Refuses an index that the client has named and that no frame could have. The server relies on that limit.
+fn check_indexes(request: &Request) -> Result<(), Refusal> {
+    let indexes = match request {
+        Request::History(asked) => [asked.after, asked.before],
+        Request::Quotation(asked) => [asked.quoted_by, None],
+        Request::Edit(edit) => [Some(edit.index), None],
+        Request::React(react) => [Some(react.index), None],
+        _ => return Ok(()),
+    };
+    let checked =
+        indexes.iter().flatten().try_for_each(|index| check_numbers(index.to_string().as_bytes()));
+    checked.map_err(|fault| Refusal::invalid(fault.to_string()))
 }
 
 #[expect(clippy::disallowed_methods, reason = "answers have a deadline")]

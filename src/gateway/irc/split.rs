@@ -7,11 +7,11 @@
 
 use unicode_segmentation::UnicodeSegmentation;
 
-use crate::domain::ChatText;
 use crate::domain::formatting::{
     BOLD, Colour, Format, NUMBERED_COLOUR, RGB_COLOUR, TOGGLES, is_code, pieces, without_ansi,
 };
 use crate::domain::mentions::exact;
+use crate::protocol::Draft;
 
 /// The most lines of one message. Each of them is longer than its part of the text, and every client gets it.
 pub(super) const LINES_MAX: usize = 100;
@@ -28,7 +28,9 @@ const CTCP: char = '\u{1}';
 pub(super) fn split(text: &str, is_action: bool, room: usize) -> Vec<String> {
     let text = &*without_ansi(text);
     let text = &*exact::plain(text);
-    let wrap = |part: &str| if is_action { ChatText::action_of(part) } else { part.into() };
+    let wrap = |part: &str| {
+        if is_action { Draft::action(part).post().source().to_string() } else { part.into() }
+    };
     let room = room.saturating_sub(wrap("").len()).max(ROOM_MIN);
     if text.len() <= room && !text.contains(['\r', '\n']) {
         // It may be a CTCP message of its own, which clients have to get as it is.

@@ -1,7 +1,7 @@
 //! Conversations of IRC clients with a [fake server](super::fake).
 
 use super::fake::Fake;
-use crate::network::translator::Translator;
+use crate::network::translator::{Translator, notice_in};
 
 /// What a client gets for `lines`, after it has registered as `alice` with `capabilities`.
 fn play(capabilities: &str, lines: &str) -> Vec<String> {
@@ -115,7 +115,8 @@ fn lines_that_are_too_long_or_no_text_are_refused() {
         b"CAP REQ labeled-response\nNICK al\nUSER al * * :Al\nCAP END\n@label=a PRIVMSG #a :\xff\nQUIT :Tsch\xfcs\n",
     );
     assert!(all.contains("\n@label=a :n1.test FAIL PRIVMSG INVALID_UTF8 :"), "{all}");
-    assert!(all.ends_with("\nERROR :Closing link: Tschüs\r\n"), "{all}");
+    assert!(all.ends_with("\nERROR :Closing link: Tsch\u{fffd}s\r\n"), "{all}");
+    assert!(all.contains(" WARN QUIT INVALID_UTF8 :This line is not UTF-8"), "{all}");
 }
 
 #[test]
@@ -126,7 +127,7 @@ fn no_refusal_leaves_a_registration_hanging() {
         (b"NICK al\nUSER al 0 * :J\xf6rg".into(), " 001 al "),
         (b"NICK al\nUSER j\xf6rg 0 * :Al".into(), " 001 al "),
         (b"PASS gr\xfcn\nNICK al\nUSER al 0 * :Al".into(), " 001 al "),
-        (b"NICK j\xf6rg\nUSER al 0 * :Al".into(), " 432 * jörg "),
+        (b"NICK j\xf6rg\nUSER al 0 * :Al".into(), " 432 * j\u{fffd}rg "),
         (b"CAP REQ :\xff".into(), " CAP * NAK "),
         (b"NICK al\nUSER al 0 * :".into(), "ERROR :Registration failed: USER needs"),
         (b"NICK al\nAUTHENTICATE PLAIN\nUSER al 0 * :Al".into(), " 906 "),
@@ -182,8 +183,10 @@ fn a_user_who_was_in_several_rooms_quits_once() {
     let fake = Fake::new();
     fake.client.set_user("alice");
     let mut told = Vec::new();
-    let mut tell =
-        |json: String| fake.client.translate(json.as_bytes(), &mut |line| told.push(line.to_vec()));
+    let mut tell = |json: String| {
+        fake.client
+            .translate(notice_in(json.as_bytes()).unwrap(), &mut |line| told.push(line.to_vec()))
+    };
     let quits = |room: &str| {
         format!(
             r#"{{"type":"LEAVE_ROOM","sender_id":"bob","room_id":"{room}","content":{{"reason":"bye","quits":true}}}}"#

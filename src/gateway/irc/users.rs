@@ -5,12 +5,13 @@ use super::modes::MODES_MAX;
 use super::registration::{name_of, word};
 use super::rooms::prefix_of;
 use super::session::{Halt, Session, content_of};
-use crate::domain::content::{
-    Away, ClusterStatus, Naming, Profile, UserStatus, Users, UsersRequest, matches_mask,
-};
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::Name;
-use crate::domain::{Kind, Message};
+use crate::protocol::content::{
+    Away, ClusterStatus, Naming, Profile, StatusRequest, UserStatus, Users, UsersRequest,
+    matches_mask,
+};
+use crate::protocol::{Code, Request};
 
 /// The most users that a client can monitor.
 pub(super) const MONITORED_MAX: usize = 100;
@@ -22,7 +23,7 @@ impl Session<'_> {
     pub(super) fn away(&mut self, line: &Line) -> Result<(), Halt> {
         let away = Away { text: line.param(0).into() };
         let is_back = away.text.is_empty();
-        match self.request(Kind::Away, "", &away)? {
+        match self.ask(Request::Away(away))? {
             Ok(_) if is_back => self.reply("305", ":You are no longer marked as being away"),
             Ok(_) => self.reply("306", ":You have been marked as being away"),
             Err(error) => self.refused(&error, "400", "AWAY"),
@@ -33,11 +34,11 @@ impl Session<'_> {
     /// The connected users among the first hundred of `names`.
     pub(super) fn users(&mut self, names: Vec<String>) -> Result<Vec<UserStatus>, Halt> {
         let request = UsersRequest { names: Some(names), ..UsersRequest::default() };
-        Ok(self.ask_users(&request)?.users)
+        Ok(self.ask_users(request)?.users)
     }
 
-    fn ask_users(&mut self, request: &UsersRequest) -> Result<Users, Halt> {
-        Ok(content_of(self.request(Kind::Users, "", request)?).unwrap_or_default())
+    fn ask_users(&mut self, request: UsersRequest) -> Result<Users, Halt> {
+        Ok(content_of(self.ask(Request::Users(request))?).unwrap_or_default())
     }
 
     /// Changes the profile of the client's user. The server tells everyone about another real name, also this client.
@@ -57,7 +58,7 @@ impl Session<'_> {
             names: Some(Vec::new()),
             ..UsersRequest::default()
         };
-        self.ask_users(&request).map(drop)
+        self.ask_users(request).map(drop)
     }
 
     pub(super) fn set_name(&mut self, line: &Line) -> Result<(), Halt> {
@@ -70,8 +71,8 @@ impl Session<'_> {
         }
         if self.account.is_some() {
             let naming = Naming { user: None, display_name: changed.real_name.clone() };
-            match self.ask(Message::of(Kind::Person, "").with_content(&naming))? {
-                Err(error) if error.code == "INVALID_FIELD" => {
+            match self.ask(Request::Person(naming))? {
+                Err(error) if error.code == Code::InvalidField => {
                     return Err(self.fail("SETNAME", "INVALID_REALNAME", "", &error.reason));
                 }
                 _ => drop(self.display_names.remove(&self.nick.to_ascii_lowercase())),
@@ -149,7 +150,7 @@ impl Session<'_> {
         self.monitored.dedup();
         let names = Some(self.monitored.clone());
         let online =
-            self.ask_users(&UsersRequest { names, watch: true, ..UsersRequest::default() })?;
+            self.ask_users(UsersRequest { names, watch: true, ..UsersRequest::default() })?;
         for name in asked {
             if online.users.iter().any(|user| user.name == name) {
                 self.reply("730", format!(":{}", self.names.source(&name)));
@@ -195,7 +196,7 @@ impl Session<'_> {
             let names = (!is_search).then(|| vec![wanted.clone()]);
             let mut request = UsersRequest { names, ..UsersRequest::default() };
             loop {
-                let page = self.ask_users(&request)?;
+                let page = self.ask_users(request.clone())?;
                 for user in &self.named(page.users)? {
                     if matches_mask(&wanted, &user.name)
                         && !(is_search
@@ -305,7 +306,7 @@ impl Session<'_> {
         }
         let names = Some(vec![nick.to_ascii_lowercase()]);
         let former = UsersRequest { names, former: true, ..UsersRequest::default() };
-        let mut users = self.ask_users(&former)?.users;
+        let mut users = self.ask_users(former)?.users;
         if let Some(most) = line.param(1).parse().ok().filter(|most| *most > 0) {
             users.truncate(most);
         }
@@ -343,8 +344,8 @@ impl Session<'_> {
 
     pub(super) fn lusers(&mut self) -> Result<(), Halt> {
         let nobody = UsersRequest { names: Some(Vec::new()), ..UsersRequest::default() };
-        let users = self.ask_users(&nobody)?.count;
-        let answer = self.ask(Message::of(Kind::Status, ""))?;
+        let users = self.ask_users(nobody)?.count;
+        let answer = self.ask(Request::Status(StatusRequest::default()))?;
         let Some(status) = content_of::<ClusterStatus>(answer) else { return Ok(()) };
         let (clients, servers) =
             (status.limits.get("clients").map_or(0, |it| it.now), status.ring.len());

@@ -13,8 +13,8 @@ use super::controls::{control_of, label_of, options_of};
 pub(crate) use super::fields::PICTURE_IGNORED;
 use super::fields::{Omissions, word_of};
 use super::{Imported, SlackId, kind, label_element, list, string, webhook};
-use crate::domain::content::controls::{CONTROLS_MAX, Control, PANEL_BYTES_MAX, Panel};
-use crate::domain::{ChatText, Message};
+use crate::protocol::Message;
+use crate::protocol::content::controls::{CONTROLS_MAX, Control, PANEL_BYTES_MAX, Panel};
 
 /// Precedes the label of a control during the conversion. Unicode reserves this code point for the internal use of programs.
 const MARK: char = '\u{fdd2}';
@@ -101,7 +101,7 @@ impl BotMessage {
 
     /// Puts the own text of the `stored` message before this message, which has only attachments.
     pub(crate) fn keep_text_of(&mut self, stored: &Message, is_edited: bool) {
-        let mut kept: Vec<&str> = ChatText::parse(stored.content.text()).text.lines().collect();
+        let mut kept: Vec<&str> = stored.post().text().lines().collect();
         if is_edited {
             while kept.pop_if(|line| line.is_empty() || is_attached(line)).is_some() {}
             // The pretext of an attachment is no quote, and is usually sent again.
@@ -381,8 +381,7 @@ mod tests {
             for former in [json!([]), attached("Old", "one\n\ntwo")] {
                 let first = convert(json!({ "text": text, "attachments": former }));
                 let mut stored =
-                    Message::of(crate::domain::Kind::Chat, "bot").with_id(first.end_of_id());
-                stored.content = first.text.as_str().into();
+                    Message::chat("bot", first.text.as_str()).with_id(first.end_of_id());
                 for (is_edited, state) in [(false, "running"), (true, "done")] {
                     let mut update = convert(json!({ "attachments": attached("Status", state) }));
                     update.keep_text_of(&stored, is_edited);

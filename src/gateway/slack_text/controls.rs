@@ -9,7 +9,9 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{emoji_at, kind, list, string};
-use crate::domain::content::controls::{Confirmation, Control, LABEL_CHARS_MAX, MenuOption, Style};
+use crate::protocol::content::controls::{
+    Confirmation, Control, LABEL_CHARS_MAX, MenuOption, Style,
+};
 
 /// What separates the parts of an option's label. The wide spaces tell them from the same signs within a part.
 const AFTER_GROUP: &str = "\u{2002}›\u{2002}";

@@ -10,9 +10,9 @@ use super::files;
 use super::hosts::split;
 use super::request::Head;
 use super::response::Response;
-use crate::domain::content::ClusterStatus;
 use crate::network::connection_manager::split_address;
 use crate::network::tls::{PrivateCertificates, shown_fingerprint};
+use crate::protocol::content::ClusterStatus;
 use crate::system::languages::Language;
 
 const PAGE: &str = "/certificate";

@@ -9,8 +9,8 @@
 
 use std::net::IpAddr;
 
-use crate::domain::content::ServerStatus;
 use crate::domain::visible::visible;
+use crate::protocol::content::ServerStatus;
 
 /// The names of a server and of its cluster.
 #[derive(Clone, Copy, Debug)]

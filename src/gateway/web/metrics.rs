@@ -3,8 +3,8 @@
 use std::fmt::{Display, Write};
 
 use crate::domain::NodeId;
-use crate::domain::content::sites::{LinkState, LinkStatus, SitesStatus, Standing};
-use crate::domain::content::{ClusterStatus, Limit, Liveness};
+use crate::protocol::content::sites::{LinkState, LinkStatus, SitesStatus, Standing};
+use crate::protocol::content::{ClusterStatus, Limit, Liveness};
 
 #[cfg(test)]
 mod reference;

@@ -11,8 +11,8 @@ use tungstenite::handshake::derive_accept_key;
 use super::assets::{Facts, File};
 use super::hosts::KnownHosts;
 use super::request::{Fault, HEAD_BYTES_MAX, Head, Request};
-use crate::domain::content::ClusterStatus;
 use crate::domain::ids::Name;
+use crate::protocol::content::ClusterStatus;
 
 /// Headers of every answer. The browser must not guess the media type, or give the answer to another site.
 const SECURITY: &str = "X-Content-Type-Options: nosniff\r\n\

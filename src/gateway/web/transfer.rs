@@ -17,10 +17,10 @@ use super::body::Body;
 use super::request::{Head, Length, Method};
 use super::response::Response;
 use crate::domain::Index;
-use crate::domain::content::{FileHash, media_of};
 use crate::domain::ticket::PREFIX;
 use crate::network::TCPConnection;
 use crate::network::transfer;
+use crate::protocol::content::{FileHash, media_of};
 use crate::storage::location::Location;
 
 const POLICY: &str = "default-src 'none'; sandbox";

@@ -3,13 +3,13 @@
 use std::collections::BTreeSet;
 
 use super::{PlannedRoom, Planner, one_line};
-use crate::domain::content::import::{
-    ImportItem, ImportedRoom, Outline, Readers, RoomRights, Runs,
-};
-use crate::domain::content::{Rule, matches_mask};
 use crate::domain::ids::{Name, conversation};
 use crate::import::names::readable;
 use crate::import::records::{Room, RoomKind, Sink};
+use crate::protocol::content::import::{
+    ImportItem, ImportedRoom, Outline, Readers, RoomRights, Runs,
+};
+use crate::protocol::content::{Rule, matches_mask};
 use crate::server::chat_state::marks::FOLLOWED_MAX;
 
 /// The longest title, in bytes.

@@ -6,13 +6,13 @@
 
 use super::postponed::is_postponed;
 use super::{Sender, Uploaded, name_of};
-use crate::domain::content::FileHash;
-use crate::domain::content::import::{ImportedPost, PostKey, StoredFile, StoredPart};
 use crate::import::link::Link;
 use crate::import::plan::Plan;
 use crate::import::records::{Attachment, Export, FILES_OF_OTHERS, ImportError, Post};
 use crate::import::spool::Sorted;
 use crate::import::spool_fault;
+use crate::protocol::content::FileHash;
+use crate::protocol::content::import::{ImportedPost, PostKey, StoredFile, StoredPart};
 use crate::storage::uploads::hash_of;
 
 /// The parts of late replies lie between this number and its double. Those of [placeholders](super::postponed) are higher.

@@ -9,9 +9,9 @@
 
 use super::earlier::DELETED;
 use super::{Sender, Uploaded, name_of};
-use crate::domain::content::import::{ImportedPost, PostKey, Runs};
 use crate::domain::ids::Name;
 use crate::import::records::{Attachment, ImportError, Post};
+use crate::protocol::content::import::{ImportedPost, PostKey, Runs};
 
 /// The bits that are set in the part of each placeholder. No post has so many parts of its own.
 const PLACEHOLDER: u32 = (1 << 31) | 1;

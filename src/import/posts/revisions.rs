@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use super::{Sender, name_of, parts_of, without_controls};
 use crate::domain::Index;
-use crate::domain::content::import::{PostKey, PostRevision, StoredPost};
 use crate::import::link::Link;
 use crate::import::plan::Plan;
 use crate::import::records::{ImportError, Post};
 use crate::import::spool::Sorted;
 use crate::import::spool_fault;
+use crate::protocol::content::import::{PostKey, PostRevision, StoredPost};
 
 const REFUSED: &str =
     "edits and deletions that could not be applied, so that the old text is still shown here";

@@ -7,7 +7,7 @@ use zip::{CompressionMethod, ZipWriter};
 
 use super::*;
 use crate::import::records::{PersonKind, RoomKind};
-use crate::system::text::tests::as_saved;
+use crate::system::text::tests::{as_saved, as_utf16};
 
 type Files = Vec<(String, Vec<u8>)>;
 
@@ -141,13 +141,11 @@ fn an_export_of_slack_is_read_whole() {
 #[test]
 fn an_export_that_was_packed_again_gives_the_same() {
     let original = of_zip(open_slack, &slack_export()).unwrap();
-    let renamings: [fn(&str) -> String; 6] = [
+    let renamings: [fn(&str) -> String; 4] = [
         |name| format!("Tëam export/inner/{name}"),
         |name| format!("./{name}"),
         |name| name.replace('/', "\\"),
         |name| name.replace('é', "e\u{301}"),
-        |name| name.replace('é', "├⌐"),
-        |name| name.replace('é', "Ã©"),
     ];
     for rename in renamings {
         let renamed = slack_export().into_iter().rev().map(|(name, bytes)| (rename(&name), bytes));
@@ -162,6 +160,28 @@ fn an_export_that_was_packed_again_gives_the_same() {
         let mut again = slack_export();
         again[5].1 = saved;
         assert_eq!(of_zip(open_slack, &again).unwrap(), original);
+    }
+}
+
+#[test]
+fn a_folder_with_a_garbled_name_is_reported() {
+    for garbled in ["caf├⌐/1970-01-01.json", "cafÃ©/1970-01-01.json"] {
+        let mut export = slack_export();
+        export[5].0 = garbled.into();
+        let left_out = of_zip(open_slack, &export).unwrap().left_out;
+        let report = format!("days of rooms that the export does not list: {garbled}");
+        assert!(left_out.contains(&report), "{left_out:?}");
+    }
+}
+
+#[test]
+fn an_export_in_an_undeclared_encoding_is_refused() {
+    let [little, big] = as_utf16(r#"[{"text": "a"}]"#);
+    for bytes in [little, big, b"[{\"text\": \"cr\xe8me\"}]".into()] {
+        let (mut of_slack, mut of_mattermost) = (slack_export(), mattermost_export());
+        (of_slack[5].1, of_mattermost[0].1) = (bytes.clone(), bytes);
+        assert_refused(of_zip(open_slack, &of_slack), "it is not text in UTF-8");
+        assert_refused(of_zip(mattermost::open, &of_mattermost), "it is not text in UTF-8");
     }
 }
 

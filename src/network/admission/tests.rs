@@ -6,10 +6,9 @@ use std::ops::ControlFlow;
 use socket2::SockRef;
 
 use super::*;
-use crate::domain::content::ErrorContent;
-use crate::domain::{Kind, Message};
 use crate::network::budget::{Budget, STRANGER_WRITERS_MAX};
 use crate::network::{ConnectionSettings, Network, bind_listener};
+use crate::protocol::Envelope;
 use crate::system::threads::Threads;
 
 const LONG: Duration = Duration::from_secs(30);
@@ -65,12 +64,12 @@ impl Drop for Server {
 }
 
 /// The last message that the server sends before it closes.
-fn last_error(mut far: &TcpStream) -> ErrorContent {
+fn last_error(mut far: &TcpStream) -> Refusal {
     let mut text = Vec::new();
     far.read_to_end(&mut text).unwrap();
     let last = text.split(|byte| *byte == b'\n').rfind(|line| !line.is_empty()).unwrap();
-    let last = Message::decode(last).unwrap();
-    assert_eq!(last.kind(), Kind::Error);
+    let last = Envelope::decode(last).unwrap();
+    assert_eq!(last.type_name(), "ERROR");
     last.content.parse().unwrap()
 }
 
@@ -158,7 +157,7 @@ fn where_all_said_who_they_are_one_more_is_told_so_without_a_thread() {
     });
     // Asked for one by one: each gets its error although the server never read its bytes.
     for far in turned_away {
-        assert_eq!(last_error(&far).code, "TOO_MANY_CONNECTIONS");
+        assert_eq!(last_error(&far).code.as_str(), "TOO_MANY_CONNECTIONS");
     }
     assert_eq!(server.manager.count(), 3);
     assert_eq!(server.manager.door.turned_away.lock().len(), TURNED_AWAY_MAX);
@@ -221,8 +220,7 @@ fn when_clients_hold_too_much_those_with_the_most_are_closed() {
     let server = Server::new(|settings| settings.budget = Budget::new(8 * MIB));
     let (slow, _far) = server.client("slow");
     let (deaf, deaf_far) = server.client("deaf");
-    let mut text = Message::of(Kind::Chat, "alice");
-    text.content = "x".repeat(MIB / 2).as_str().into();
+    let text = Envelope::typed("CHAT", "alice").with_content(&"x".repeat(MIB / 2));
     let frame = text.to_frame();
     let say = |conn: &Arc<TCPConnection>, times: usize| {
         for _ in 0..times {

@@ -7,7 +7,6 @@ use crossbeam_channel::{Receiver, unbounded};
 use std::ops::ControlFlow;
 
 use super::*;
-use crate::domain::Kind;
 use crate::network::Received;
 use crate::network::bind_listener;
 
@@ -57,15 +56,15 @@ fn server() -> Server {
     Server::new(ConnectionSettings::new("n1"))
 }
 
-fn status(message_id: &str) -> Message {
-    Message::of(Kind::Status, "n1").with_id(message_id)
+fn status(message_id: &str) -> Envelope {
+    Envelope::typed("STATUS", "n1").with_id(message_id)
 }
 
 /// The ids of the messages that come until the other side closes.
 fn ids_until_the_end(mut socket: &TcpStream) -> Vec<String> {
     let mut text = String::new();
     socket.read_to_string(&mut text).unwrap();
-    text.lines().map(|line| Message::deserialize(line).unwrap().message_id).collect()
+    text.lines().map(|line| Envelope::deserialize(line).unwrap().message_id).collect()
 }
 
 fn reason(told: &Receiver<Received>) -> String {
@@ -103,16 +102,17 @@ fn managers_talk_to_each_other_by_node_id() {
     b.manager.bind_peer(accepted.id(), &"n1".into());
     let told = b.listen(&accepted);
 
-    a.manager.send_to_node(&"n2".into(), &status("lost"));
+    let pulse = |id| Message::new("n1", PeerMessage::Pulse).with_id(id);
+    a.manager.send_to_node(&"n2".into(), &pulse("lost"));
     a.manager.bind_peer(dialled.id(), &"n2".into());
-    a.manager.send_to_node(&"n2".into(), &status("1"));
-    a.manager.broadcast_to_all(&status("2"));
-    a.manager.send_to_conn(dialled.id(), &status("3").to_frame());
+    a.manager.send_to_node(&"n2".into(), &pulse("1"));
+    a.manager.broadcast_to_all(&pulse("2"));
+    a.manager.send_to_conn(dialled.id(), &pulse("3").to_frame());
     assert!(told.is_empty(), "sending only queues");
     a.manager.flush();
     let Received::Batch(batch) = told.recv_timeout(LONG).unwrap() else { panic!("closed") };
     let msgs: Vec<_> = batch.iter().map(|frame| frame.to_message()).collect();
-    assert_eq!(msgs, ["1", "2", "3"].map(|id| Ok(status(id))));
+    assert_eq!(msgs, ["1", "2", "3"].map(|id| Ok(pulse(id).to_envelope())));
     a.stop();
     b.stop();
 }
@@ -171,8 +171,7 @@ fn a_reader_that_never_reads_is_cut_off_while_another_keeps_receiving() {
         while quick.waiting() > 100_000 {
             std::thread::yield_now();
         }
-        let mut msg = status(&sent.to_string());
-        msg.content = "x".repeat(10_000).as_str().into();
+        let msg = status(&sent.to_string()).with_content(&"x".repeat(10_000));
         let frame = msg.to_frame();
         server.manager.send_to_conn(slow.id(), &frame);
         server.manager.send_to_conn(quick.id(), &frame);
@@ -187,11 +186,11 @@ fn a_reader_that_never_reads_is_cut_off_while_another_keeps_receiving() {
 
     let mut text = String::new();
     (&far_slow).read_to_string(&mut text).unwrap();
-    let last = Message::deserialize(text.lines().last().unwrap()).unwrap();
-    assert_eq!(last.kind(), Kind::Error);
+    let last = Envelope::deserialize(text.lines().last().unwrap()).unwrap();
+    assert_eq!(last.type_name(), "ERROR");
     assert!(last.content.parse::<serde_json::Value>().unwrap()["code"] == "SLOW_CONSUMER");
     for (number, line) in text.lines().take(text.lines().count() - 1).enumerate() {
-        assert_eq!(Message::deserialize(line).unwrap().message_id, number.to_string());
+        assert_eq!(Envelope::deserialize(line).unwrap().message_id, number.to_string());
     }
     server.stop();
 }
@@ -205,7 +204,7 @@ fn an_error_that_closes_is_answered_even_to_one_who_goes_on_writing() {
     let callback = move |received| {
         if let Received::Batch(batch) = received {
             let error = batch.closing_fault().unwrap();
-            manager.send_to_conn(id, &error.to_message("n1").with_id("refused").to_frame());
+            manager.send_to_conn(id, &error.to_message("n1", "").with_id("refused").to_frame());
             manager.flush();
         }
         ControlFlow::Continue(())

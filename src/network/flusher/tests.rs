@@ -4,9 +4,9 @@ use std::io::Read;
 use std::net::{TcpListener, TcpStream};
 
 use super::*;
-use crate::domain::Frame;
 use crate::network::framing::Framing;
 use crate::network::{ConnId, ConnectionSettings};
+use crate::protocol::Frame;
 
 const LONG: Duration = Duration::from_secs(30);
 

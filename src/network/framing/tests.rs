@@ -3,7 +3,6 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::domain::Kind;
 
 /// Decodes `bytes` in one piece. Returns the ids of messages and the codes of errors.
 fn decode(bytes: &[u8], bytes_max: usize) -> Vec<String> {
@@ -16,7 +15,9 @@ fn decode_in_pieces(pieces: &[&[u8]], bytes_max: usize) -> Vec<String> {
     for piece in pieces {
         decoder.push(piece);
         while let Some(item) = decoder.next_message() {
-            items.push(item.map_or_else(|error| error.code().into(), |msg| msg.message_id));
+            items.push(
+                item.map_or_else(|error| error.content.code.as_str().into(), |msg| msg.message_id),
+            );
         }
     }
     items
@@ -107,7 +108,7 @@ fn line_breaks_inside_a_body_do_not_end_its_line() {
     let mut decoder = Decoder::new(100);
     decoder.push(&stream);
     let msg = decoder.next_message().unwrap().unwrap();
-    assert_eq!(msg.kind(), Kind::Status);
+    assert_eq!(msg.type_name(), "STATUS");
     assert_eq!(msg.content.parse::<serde_json::Value>().unwrap()["a"], "b\n");
 }
 
@@ -186,8 +187,7 @@ proptest! {
         let framing = if lines { Framing::Lines } else { Framing::LengthPrefixed };
         let mut stream = Vec::new();
         for text in &texts {
-            let mut msg = Message::of(Kind::Chat, "alice");
-            msg.content = text.as_str().into();
+            let msg = Envelope::typed("CHAT", "alice").with_content(&text);
             framing.put(&msg.to_frame(), &mut stream);
         }
         let mut decoder = Decoder::new(FRAME_BYTES_MAX);

@@ -4,7 +4,6 @@
 //! and never reach the node. So each received byte counts as waste until a request accounts for it.
 
 use super::Decoder;
-use crate::domain::Content;
 use crate::network::batch::Inbound;
 
 /// What a request accounts for besides its length, in bytes: the heads of TLS and WebSocket, and a ping now and then.
@@ -39,11 +38,10 @@ impl Decoder {
     pub(super) fn account_frame(&mut self, bytes: usize, request: Option<Inbound>) {
         let content = match request {
             Some(Inbound::Chat(chat)) => chat.text.len() * ESCAPED_BYTES,
-            Some(Inbound::Message(msg)) => match &msg.content {
-                Content::Object(raw) => raw.get().len(),
-                content => content.text().len() * ESCAPED_BYTES,
-            },
-            Some(Inbound::Fault(_)) | None => 0,
+            Some(Inbound::Message(msg)) => {
+                msg.content.object().map_or(msg.content.text().len() * ESCAPED_BYTES, str::len)
+            }
+            Some(Inbound::Request(_) | Inbound::Fault(_)) | None => 0,
         };
         self.account(bytes.min(ENVELOPE_BYTES + content));
     }

@@ -4,10 +4,9 @@ use std::io::Read;
 use std::net::TcpListener;
 
 use super::*;
-use crate::domain::Frame;
-use crate::domain::content::ErrorContent;
-use crate::domain::{Kind, Message};
 use crate::network::framing::{Decoder, FRAME_BYTES_MAX};
+use crate::protocol::Envelope;
+use crate::protocol::Frame;
 
 const LONG: Duration = Duration::from_secs(30);
 
@@ -25,13 +24,14 @@ fn pair(bytes_max: usize, threads: &Threads) -> (Arc<Outgoing>, TcpStream) {
 
 /// The message with the number `number`, about `bytes` long.
 fn numbered(number: usize, bytes: usize) -> Frame {
-    let mut msg = Message::of(Kind::Chat, "alice").with_id(number.to_string());
-    msg.content = "x".repeat(bytes).as_str().into();
+    let msg = Envelope::typed("CHAT", "alice")
+        .with_id(number.to_string())
+        .with_content(&"x".repeat(bytes));
     msg.to_frame()
 }
 
 /// Reads messages until the end of the stream. Fails if the stream ends inside a message.
-fn read_all(mut socket: &TcpStream) -> Vec<Message> {
+fn read_all(mut socket: &TcpStream) -> Vec<Envelope> {
     let mut decoder = Decoder::new(FRAME_BYTES_MAX);
     let mut messages = Vec::new();
     loop {
@@ -45,7 +45,7 @@ fn read_all(mut socket: &TcpStream) -> Vec<Message> {
     }
 }
 
-fn ids(messages: &[Message]) -> Vec<usize> {
+fn ids(messages: &[Envelope]) -> Vec<usize> {
     messages.iter().map(|msg| msg.message_id.parse().unwrap()).collect()
 }
 
@@ -66,15 +66,15 @@ fn fill_until_a_writer_runs(outgoing: &Arc<Outgoing>, bytes: usize) -> usize {
 struct Waiter;
 
 impl Translator for Waiter {
-    fn translate(&self, message: &[u8], _send: &mut dyn FnMut(&[u8])) -> bool {
-        message == &*numbered(1, 1)
+    fn translate(&self, event: Message<Event>, _send: &mut dyn FnMut(&[u8])) -> bool {
+        event.to_frame() == numbered(1, 1)
     }
 
     fn translate_all(&self, _messages: &mut Blocks, _send: &mut dyn FnMut(Translated)) -> bool {
         false
     }
 
-    fn last_words(&self, _error: &RequestError) -> Vec<u8> {
+    fn last_words(&self, _error: &Refusal) -> Vec<u8> {
         Vec::new()
     }
 
@@ -159,8 +159,8 @@ fn a_slow_client_gets_whole_frames_then_slow_consumer_then_the_end() {
             }
             outgoing.queue(&numbered(queued, 0), Framing::LengthPrefixed);
             let mut received = read_all(&far);
-            let error: ErrorContent = received.pop().unwrap().content.parse().unwrap();
-            assert_eq!(error.code, "SLOW_CONSUMER");
+            let error: Refusal = received.pop().unwrap().content.parse().unwrap();
+            assert_eq!(error.code.as_str(), "SLOW_CONSUMER");
             assert!(error.reason.contains(&bytes_max.to_string()), "{}", error.reason);
             assert_eq!(ids(&received), (0..received.len()).collect::<Vec<_>>());
             assert!(received.len() < queued, "something was dropped");
@@ -264,7 +264,7 @@ fn what_is_queued_while_another_thread_sends_follows_and_is_cut_like_the_rest() 
             received
         });
         let (error, received) = received.split_last().unwrap();
-        assert_eq!(error.kind(), Kind::Error);
+        assert_eq!(error.type_name(), "ERROR");
         assert_eq!(ids(received), (0..received.len()).collect::<Vec<_>>());
         drop(far);
         assert!(threads.join(LONG));

@@ -1,8 +1,8 @@
 //! Frames of any size in one queue: none is lost, torn or reordered.
 
 use super::*;
-use crate::domain::Frame;
 use crate::network::frames::{Blocks, Frames};
+use crate::protocol::Frame;
 
 /// A frame of `bytes` bytes that differs from its neighbours.
 fn frame(number: usize, bytes: usize) -> Frame {

@@ -6,7 +6,6 @@ use std::net::TcpListener;
 use crossbeam_channel::bounded;
 
 use super::*;
-use crate::domain::Kind;
 
 const LONG: Duration = Duration::from_secs(30);
 
@@ -23,8 +22,8 @@ fn pair(framing: Option<Framing>) -> (Arc<TCPConnection>, TcpStream) {
     (conn.into(), far)
 }
 
-fn status() -> Message {
-    Message::of(Kind::Status, "alice")
+fn status() -> Envelope {
+    Envelope::typed("STATUS", "alice")
 }
 
 fn read_exactly(mut socket: &TcpStream, count: usize) -> Vec<u8> {
@@ -51,7 +50,7 @@ fn answers_are_framed_like_what_came() {
 fn a_side_that_dials_chooses_its_framing_and_keeps_it() {
     let (conn, mut far) = pair(Some(Framing::LengthPrefixed));
     far.write_all(b"{\"type\":\"STATUS\"}\n").unwrap();
-    assert_eq!(conn.receive().unwrap().unwrap().kind(), Kind::Status);
+    assert_eq!(conn.receive().unwrap().unwrap().type_name(), "STATUS");
     conn.send(&status());
     let length = status().to_frame().len();
     assert_eq!(read_exactly(&far, 4), (length as u32).to_be_bytes());
@@ -62,13 +61,13 @@ fn what_fits_no_framing_is_answered_as_a_json_line() {
     let (conn, mut far) = pair(None);
     far.write_all(b"GET / HTTP/1.1\r\n").unwrap();
     let Err(ReceiveError::Request(error)) = conn.receive() else { panic!("not refused") };
-    assert_eq!(error, RequestError::InvalidFraming { first_byte: b'G' });
-    conn.send(&error.to_message("n1"));
+    assert_eq!(error.content, Refusal::invalid_framing(b'G'));
+    conn.send(&error.content.to_message("n1", ""));
     conn.close_after_flush();
     let mut line = String::new();
     far.read_to_string(&mut line).unwrap();
-    let answer = Message::deserialize(line.strip_suffix('\n').unwrap()).unwrap();
-    assert_eq!(answer.kind(), Kind::Error);
+    let answer = Envelope::deserialize(line.strip_suffix('\n').unwrap()).unwrap();
+    assert_eq!(answer.type_name(), "ERROR");
 }
 
 #[test]
@@ -181,7 +180,7 @@ fn two_frames_in_one_read_are_one_batch() {
     far.write_all(b"\"STATUS\"}\n").unwrap();
     let batch = conn.receive_batch().unwrap();
     let msgs: Vec<_> = batch.iter().map(|frame| frame.to_message()).collect();
-    assert_eq!(msgs, [Ok(Message::of(Kind::Status, ""))]);
+    assert_eq!(msgs, [Ok(Envelope::typed("STATUS", ""))]);
     drop(far);
     assert!(conn.receive_batch().unwrap().is_empty());
 }

@@ -10,10 +10,10 @@ use parking_lot::Mutex;
 use rustls::pki_types::CertificateDer;
 
 use super::*;
-use crate::domain::{Kind, Message};
 use crate::network::{
     ConnectionManager, ConnectionSettings, Received, TCPConnection, TlsSettings, bind_listener,
 };
+use crate::protocol::Envelope;
 use crate::system::threads::Threads;
 
 const LONG: Duration = Duration::from_secs(30);
@@ -92,14 +92,12 @@ fn listen() -> (TcpListener, u16) {
     (listener, port)
 }
 
-fn chat(id: &str, text: &str) -> Message {
-    let mut msg = Message::of(Kind::Chat, "alice").with_id(id).in_room("lobby");
-    msg.content = text.into();
-    msg
+fn chat(id: &str, text: &str) -> Envelope {
+    Envelope::typed("CHAT", "alice").with_id(id).in_room("lobby").with_content(text)
 }
 
 /// The messages of the next batch.
-fn next_batch(told: &Receiver<Received>) -> Vec<Message> {
+fn next_batch(told: &Receiver<Received>) -> Vec<Envelope> {
     match told.recv_timeout(LONG).unwrap() {
         Received::Batch(batch) => batch.iter().map(|frame| frame.to_message().unwrap()).collect(),
         received => panic!("no messages: {received:?}"),

@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 
 use super::*;
-use crate::domain::Kind;
 use crate::system::threads::Threads;
 
 const LONG: Duration = Duration::from_secs(30);
 
-fn discovery(message_id: &str) -> Message {
-    Message::of(Kind::Discovery, "n1").with_id(message_id)
+fn discovery(message_id: &str) -> Envelope {
+    Envelope::typed("DISCOVERY", "n1").with_id(message_id)
 }
 
 /// Several handlers that share a port which no other program uses.

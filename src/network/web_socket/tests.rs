@@ -36,7 +36,9 @@ fn decode<'a>(pieces: impl IntoIterator<Item = &'a [u8]>, bytes_max: usize) -> S
         assert!(decoder.is_at_rest(), "nothing may be read into its buffer");
         decoder.push(piece);
         while let Some(item) = decoder.next_message() {
-            items.push(item.map_or_else(|error| error.code().into(), |msg| msg.message_id));
+            items.push(
+                item.map_or_else(|error| error.content.code.as_str().into(), |msg| msg.message_id),
+            );
         }
         pongs.extend(decoder.take_pongs());
     }

@@ -7,7 +7,7 @@ use fastrand::Rng;
 use super::candidates::Thresholds;
 use super::tests::{Indexed, scope};
 use super::*;
-use crate::domain::content::SearchPage;
+use crate::protocol::content::SearchPage;
 use crate::search::Query;
 
 const WORDS: &str = "Vertrag Verträge Vertraege Mietvertrag Kaufvertrag Kaufverträge annulée annulee annuler note notes not news new \

@@ -1,8 +1,8 @@
 use std::os::unix::fs::PermissionsExt;
 
 use super::*;
-use crate::domain::Kind;
-use crate::domain::content::SearchPage;
+use crate::protocol::RecordType;
+use crate::protocol::content::SearchPage;
 use crate::search::Query;
 
 /// An index, and the messages that it is made of.
@@ -35,7 +35,7 @@ impl Indexed {
         let mut writer = Writer::open(&folder.path().join("search"), "disk").unwrap();
         let chats = texts.into_iter().map(|(seq, text)| {
             let room_id = if seq % 2 == 1 { "odd" } else { "even" };
-            let chat = Message::of(Kind::Chat, "bob").in_room(room_id);
+            let chat = Message::of(RecordType::Chat, "bob").in_room(room_id);
             (seq, Message { content: text.as_ref().into(), seq: Some(seq), ..chat })
         });
         let messages: BTreeMap<Index, Message> = chats.collect();
@@ -454,7 +454,7 @@ fn the_pages_of_a_site_go_by_time_across_spans() {
         seq: Some(seq),
         timestamp: Some(time(seq)),
         content: "tea".into(),
-        ..Message::of(Kind::Chat, "bob").in_room("odd")
+        ..Message::of(RecordType::Chat, "bob").in_room("odd")
     };
     let mut all: Vec<Index> = (1..=50).map(|it| it * SPAN / 16).collect();
     index

@@ -9,17 +9,18 @@ use super::messages::dropped::{Forgetting, RETENTION_ID, needs_of_forgetting};
 use super::messages::parking::Parking;
 use super::store::{MessageStore, Needs, Read};
 use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_8, V0_9};
-use super::{Change, Decoded, Denial, Effect, Noted, ReplicatedStorage, Rights};
-use crate::domain::content::TopicChange;
+use super::{Denial, Effect, Noted, ReplicatedStorage, Rights};
 use crate::domain::mentions::HERE;
-use crate::domain::raft_content::{Erase, Forget};
-use crate::domain::{Entry, Index, Kind, Message, timestamp};
+use crate::domain::{Index, timestamp};
+use crate::protocol::content::TopicChange;
+use crate::protocol::content::raft::{Erase, Forget};
+use crate::protocol::{Change, Entry, Message, RecordType};
 
 impl ReplicatedStorage {
     /// Makes sure that [applying](Self::apply_among) `entry` next does not wait for the disk.
     #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
     #[deny(clippy::wildcard_enum_match_arm)]
-    pub(crate) fn prepare(&self, entry: &Decoded) -> Read<()> {
+    pub(crate) fn prepare(&self, entry: &Entry) -> Read<()> {
         use Change as C;
         let (room_id, seq) = (Some(&*entry.room_id), entry.seq.unwrap_or_default());
         let needs = match entry.change() {
@@ -54,7 +55,7 @@ impl ReplicatedStorage {
 
     /// [Applies](Self::apply_among) the next entry outside a server, where nobody is online.
     pub fn apply_entry(&mut self, entry: &Entry) -> Effect {
-        self.apply_among(&entry.clone().into(), |_| BTreeSet::new())
+        self.apply_among(&entry.clone(), |_| BTreeSet::new())
     }
 
     /// Applies the next entry, and waits for the disk if that changes an old message. An entry that was applied before changes nothing, and
@@ -63,7 +64,7 @@ impl ReplicatedStorage {
     /// `present` lists the users in a room, whom `@here` mentions. Presence also follows from the entries alone, but the server's core keeps it.
     pub(crate) fn apply_among(
         &mut self,
-        entry: &Decoded,
+        entry: &Entry,
         present: impl Fn(&str) -> BTreeSet<String>,
     ) -> Effect {
         let Some(seq) = entry.seq.filter(|seq| *seq > self.now.index) else {
@@ -74,7 +75,10 @@ impl ReplicatedStorage {
         }
         if let Change::Unreadable(_) = entry.change() {
             self.unreadable_entries += 1;
-            log::warn!("entry {seq} is not a valid {}; its content is ignored", entry.kind());
+            log::warn!(
+                "entry {seq} is not a valid {}; its content is ignored",
+                entry.record_type()
+            );
         }
         self.now.index = seq;
         entry.term.as_ref().inspect(|term| self.terms.note(seq, term));
@@ -108,26 +112,29 @@ impl ReplicatedStorage {
     /// Notifies the `present` users of the messages with `@here` that `entry` has stored.
     fn mention_present(
         &mut self,
-        entry: &Decoded,
+        entry: &Entry,
         applied: Effect,
         present: impl Fn(&str) -> BTreeSet<String>,
     ) {
-        let is_of_sites = entry.kind() == Kind::Site || matches!(applied, Effect::Deferred(_));
+        let is_of_sites =
+            entry.record_type() == RecordType::Site || matches!(applied, Effect::Deferred(_));
         let own = (applied == Effect::Stored && !is_of_sites).then_some(entry);
         let stored = own.into_iter().chain(self.sites.stored_entries().filter(|_| is_of_sites));
-        let chats = stored.filter(|msg| msg.kind() == Kind::Chat && self.now.has_rules(V0_3));
+        let chats = stored.filter(|msg| msg.is_chat() && self.now.has_rules(V0_3));
         let says_here =
-            |msg: &&Decoded| self.people.mentioned_in(msg).iter().any(|name| name == HERE);
+            |msg: &&Entry| self.people.mentioned_in(msg).iter().any(|name| name == HERE);
         for chat in chats.filter(says_here).cloned().collect::<Vec<_>>() {
             self.edit_marks().mention_here(&chat, present(&chat.room_id));
         }
     }
 
     /// Makes the change of `entry`, with all that follows from it.
-    pub(super) fn carry_out(&mut self, entry: &Decoded, before_ms: u64) -> Effect {
+    pub(super) fn carry_out(&mut self, entry: &Entry, before_ms: u64) -> Effect {
         self.trail.act_as(&self.people, &entry.sender_id);
         let applied = self.dispatch(entry, self.now.index, before_ms).unwrap_or(Effect::Nothing);
-        if matches!(entry.kind(), Kind::JoinRoom | Kind::Chat) && applied.refusal().is_none() {
+        if matches!(entry.record_type(), RecordType::JoinRoom | RecordType::Chat)
+            && applied.refusal().is_none()
+        {
             let visit =
                 self.trail.visit(self.rights(), &entry.sender_id, &entry.room_id, self.now.ms);
             self.trail.note(visit);
@@ -143,7 +150,7 @@ impl ReplicatedStorage {
     /// Returns `None` for an entry that does not concern the chat, or lacks its session.
     #[expect(clippy::too_many_lines, reason = "one table, with a row for each change")]
     #[deny(clippy::wildcard_enum_match_arm)]
-    fn dispatch(&mut self, entry: &Decoded, seq: Index, before_ms: u64) -> Option<Effect> {
+    fn dispatch(&mut self, entry: &Entry, seq: Index, before_ms: u64) -> Option<Effect> {
         use Change as C;
         let (id, user) = (entry.session.as_deref(), &*entry.sender_id);
         Some(match entry.change().clone() {

@@ -1,4 +1,4 @@
-//! The people, rooms and messages of the state, as lines of an [archive](crate::domain::content::archive). It waits for the disk.
+//! The people, rooms and messages of the state, as lines of an [archive](crate::protocol::content::archive). It waits for the disk.
 //!
 //! Earlier owners of an account's name are another person, `name~former`. Otherwise an import would give their conversations to the account.
 
@@ -9,19 +9,20 @@ use super::rooms::access::Writers;
 use super::rooms::members::Rank;
 use super::store::{MessageStore, Read};
 use super::{Overview, ReplicatedStorage};
-use crate::domain::content::archive::{
+use crate::domain::Index;
+use crate::domain::ids::partners;
+use crate::domain::message_link::links_in;
+use crate::protocol::content::archive::{
     ArchivedFile, ArchivedMessage, ArchivedPerson, ArchivedQuote, ArchivedReferences, ArchivedRoom,
     ArchivedTimer, FORMER, Lacks,
 };
-use crate::domain::content::extras::Extras;
-use crate::domain::content::import::{Readers, RoomRights};
-use crate::domain::content::login::Passwords;
-use crate::domain::content::personal::Personal;
-use crate::domain::content::quotation::Reference;
-use crate::domain::content::{Reason, Rule, SharedFile};
-use crate::domain::ids::partners;
-use crate::domain::message_link::links_in;
-use crate::domain::{ChatText, Index, Kind, Message};
+use crate::protocol::content::extras::Extras;
+use crate::protocol::content::import::{Readers, RoomRights};
+use crate::protocol::content::login::Passwords;
+use crate::protocol::content::personal::Personal;
+use crate::protocol::content::quotation::Reference;
+use crate::protocol::content::{Reason, Rule, SharedFile};
+use crate::protocol::{Message, Post};
 
 /// Stands for a deleted message whose thread remains.
 const DELETED: &str = "(This message was deleted.)";
@@ -276,7 +277,7 @@ impl Archivist<'_> {
     /// The message at `seq`, unless it shows nothing.
     pub(crate) fn message_at(self, room_id: &str, seq: Index) -> Option<ArchivedMessage> {
         let read = || {
-            let msg = self.0.messages.message(room_id, seq)?.filter(|it| it.kind() == Kind::Chat);
+            let msg = self.0.messages.message(room_id, seq)?.filter(Message::is_chat);
             self.message(room_id, seq, msg.as_ref())
         };
         self.0.messages.cache().patiently(read).unwrap_or_default()
@@ -292,8 +293,9 @@ impl Archivist<'_> {
         let details = self.0.messages.details(room_id, seq)?;
         let is_lost_root = msg.is_none() && !details.replies.is_empty();
         let tombstone = if is_lost_root { self.0.messages.message(room_id, seq)? } else { None };
-        let said = ChatText::parse(msg.map_or(DELETED, |it| it.content.text()));
-        let is_shown = !said.text.trim().is_empty() || !details.files.is_empty();
+        let deleted = Post::from(DELETED);
+        let said = msg.map_or(&deleted, Message::post);
+        let is_shown = !said.text().trim().is_empty() || !details.files.is_empty();
         let quote = msg.map_or(Ok(None), |msg| Quotations(self.0).stored_with(msg))?;
         let file = |it: SharedFile| ArchivedFile {
             number: it.file,
@@ -309,11 +311,11 @@ impl Archivist<'_> {
             id: seq,
             room: self.room_at(room_id, seq),
             by: self.owner_at(&msg.sender_id, seq),
-            references: self.references(quote, said.text),
+            references: self.references(quote, said.text()),
             ms: details.written_ms.or(msg.timestamp).unwrap_or_default(),
-            text: said.action().unwrap_or(said.text.into()).into(),
+            text: said.action().unwrap_or(said.text().into()).into(),
             action: said.action().is_some(),
-            poll: crate::domain::content::poll::Poll::of(&said),
+            poll: said.poll(),
             replies: details.replies,
             thread: details.thread,
             in_room: details.in_room && details.thread.is_some(),

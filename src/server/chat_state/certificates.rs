@@ -16,8 +16,9 @@ use super::audit::Trail;
 use super::upgrade::RulesVersion::{V0_5, V0_6};
 use super::{Denial, Effect, Now};
 use crate::domain::ClusterId;
-use crate::domain::content::audit::{Act, Record};
-use crate::domain::content::certificate::{CertificateRequest, NameStatus, Plan};
+use crate::protocol::content::audit::{Act, Record};
+use crate::protocol::content::certificate::{CertificateRequest, NameStatus, Plan};
+pub(crate) use crate::protocol::entry::certificates::{CertificateEntry, Held, Stage};
 pub(crate) use schedule::Order;
 use schedule::{Attempts, WEEK_MS};
 
@@ -49,42 +50,6 @@ struct Named {
     renew_ms: Option<u64>,
 }
 
-/// A certificate. Times are in milliseconds since 1970.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Held {
-    /// PEM.
-    pub(crate) chain: String,
-    /// With the cluster's key it gives the private key.
-    pub(crate) salt: String,
-    /// Identifies that key of the cluster.
-    pub(crate) key_mark: String,
-    /// Where it was ordered.
-    pub(crate) directory: String,
-    pub(crate) from_ms: u64,
-    pub(crate) until_ms: u64,
-}
-
-/// CERTIFICATE as an entry.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(tag = "kind", rename_all = "snake_case")]
-pub(crate) enum CertificateEntry {
-    /// An operator has sent the `request` to a server of the `cluster`.
-    Asked {
-        cluster: ClusterId,
-        request: CertificateRequest,
-    },
-    Attempt {
-        name: String,
-        stage: Stage,
-    },
-    /// The certificate authority suggests to renew the certificate with this `salt` at this time.
-    Renewal {
-        name: String,
-        salt: String,
-        at_ms: u64,
-    },
-}
-
 impl CertificateEntry {
     /// Version 0.5 cannot parse these entries, and refuses them. So all servers do until the rules of 0.6 begin.
     fn needs_rules_0_6(&self) -> bool {
@@ -95,25 +60,6 @@ impl CertificateEntry {
                 | Self::Asked { request: CertificateRequest::Renew, .. }
         )
     }
-}
-
-/// How far an attempt is.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Stage {
-    Begin,
-    /// The URL of a new order, or `None` when the last order can never give a certificate.
-    Order(Option<String>),
-    Challenge(String),
-    /// The certificate authority has issued the certificate, which now counts against the weekly limit.
-    #[serde(rename = "finalize")]
-    Finalized,
-    Issued(Held),
-    /// The certificate authority may have asked for a pause.
-    Failed {
-        reason: String,
-        pause_ms: u64,
-    },
 }
 
 impl Certificates {

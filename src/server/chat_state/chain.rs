@@ -15,7 +15,7 @@
 //! deleted text. A snapshot has the last link, so the chain continues when the entries and their texts are gone.
 //!
 //! Version 0.1 has only a CRC of the entries, the *digest*, and drops the link from its snapshots. So a leader
-//! [starts the chain again](crate::domain::content::TermStart::starts_chain) after an upgrade.
+//! [starts the chain again](crate::protocol::content::TermStart::starts_chain) after an upgrade.
 //!
 //! Price: two hashes (`BLAKE2b`) for each entry.
 //!
@@ -24,7 +24,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::domain::hash::hash_of;
-use crate::domain::{ChainHead, Index, Message};
+use crate::domain::{ChainHead, Index};
+use crate::protocol::Message;
 
 /// The end of the chain.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,8 +82,7 @@ impl Chain {
 
     /// Adds `entry`, which has this `index`. If it `starts_chain`, the earlier links no longer count.
     pub(super) fn add(&mut self, index: Index, entry: &Message, starts_chain: bool) {
-        let text = entry.content.text_or_json();
-        let (kind, session) = (entry.type_in_hash(), entry.session.as_deref());
+        let ((kind, text), session) = (entry.content.as_hashed(), entry.session.as_deref());
         self.fields.clear();
         self.fields.extend_from_slice(&index.to_le_bytes());
         self.fields.extend_from_slice(&entry.timestamp.unwrap_or_default().to_le_bytes());
@@ -111,18 +111,18 @@ impl Chain {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::Kind;
-    use crate::domain::content::TermStart;
+    use crate::protocol::content::TermStart;
+    use crate::protocol::{Content, RecordType};
 
     fn chat(text: &str) -> Message {
-        let chat = Message::of(Kind::Chat, "alice").with_id("a-1").in_room("lobby");
+        let chat = Message::of(RecordType::Chat, "alice").with_id("a-1").in_room("lobby");
         Message { content: text.into(), session: Some("s".into()), timestamp: Some(7), ..chat }
     }
 
     fn head_after(mut chain: Chain, entries: &[Message]) -> Option<[u8; 16]> {
-        (1..)
-            .zip(entries)
-            .for_each(|(index, entry)| chain.add(index, entry, entry.kind() == Kind::Noop));
+        (1..).zip(entries).for_each(|(index, entry)| {
+            chain.add(index, entry, entry.record_type() == RecordType::Noop);
+        });
         chain.head(0).map(|head| head.hash)
     }
 
@@ -136,7 +136,7 @@ mod tests {
             Message { sender_id: "bob".into(), ..chat("yes") },
             Message { session: Some("t".into()), ..chat("yes") },
             Message { timestamp: Some(8), ..chat("yes") },
-            Message { message_type: crate::domain::MessageType::Topic, ..chat("yes") },
+            Message { content: Content::with(RecordType::Topic, &"yes"), ..chat("yes") },
         ];
         let head = |first: &Message| head_after(Chain::default(), &[first.clone(), chat("next")]);
         let heads: std::collections::BTreeSet<_> = firsts.iter().map(head).collect();
@@ -146,7 +146,7 @@ mod tests {
     #[test]
     fn a_server_that_lost_the_chain_agrees_with_the_others_after_a_new_start() {
         let start = TermStart { starts_chain: true, ..TermStart::default() };
-        let start = Message::of(Kind::Noop, "n1").with_content(&start);
+        let start = Message::entry("n1", &start);
         let entries = [chat("before"), start, chat("after")];
         assert_eq!(head_after(Chain::new(None, 0), &entries[..1]), None);
         let head = head_after(Chain::new(None, 0), &entries);

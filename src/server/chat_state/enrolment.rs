@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use super::audit::Trail;
 use super::upgrade::RulesVersion::V0_4;
 use super::{Denial, Effect, Now};
-use crate::domain::NodeId;
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::audit::Act;
+use crate::protocol::content::audit::Act;
+pub(crate) use crate::protocol::entry::settings::EnrolEntry;
 
 /// The most tokens that are remembered. The one that expires first makes room for another.
 const TOKENS_MAX: usize = 100;
@@ -30,14 +30,6 @@ struct JoinToken {
     expires_ms: u64,
     /// The attempt that has used it.
     used_by: Option<String>,
-}
-
-/// ENROL as an entry. Tokens and attempts are hashed.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(tag = "kind", rename_all = "snake_case")]
-pub(crate) enum EnrolEntry {
-    Issue { token: String, lasts_ms: u64 },
-    Redeem { token: String, attempt: String, server: NodeId },
 }
 
 impl JoinTokens {

@@ -6,12 +6,13 @@ use std::collections::BTreeMap;
 use super::Overview;
 use super::quotations::Quotations;
 use super::store::{Item, MessageStore, Read, Seek};
-use crate::domain::content::bots::{Context, Event, EventPage, Happening, RoomKind};
-use crate::domain::content::{Cause, Reason, Update};
+use crate::domain::Index;
 use crate::domain::ids::partners;
 use crate::domain::mentions::{CHANNEL, HERE, each_mention, names_in};
-use crate::domain::stamped_chat::as_shown;
-use crate::domain::{ChatText, Content, Index, Kind, Message};
+use crate::protocol::content::bots::{Context, Event, EventPage, Happening, RoomKind};
+use crate::protocol::content::{Cause, Reason, Update};
+use crate::protocol::stamped_chat::as_shown;
+use crate::protocol::{Message, Post};
 
 /// The most entries that are read for one page, and the most bytes of text. Others wait while a page is made.
 const PAGE_ENTRIES: usize = 100;
@@ -117,10 +118,10 @@ impl<'a> Overview<'a> {
             Item::Change { seq, .. } => self.0.messages.details(room_id, seq)?.cause,
         };
         let found = self.0.messages.message(room_id, item.about())?;
-        let Some(said) = found.filter(|said| said.kind() == Kind::Chat) else { return Ok(None) };
+        let Some(said) = found.filter(Message::is_chat) else { return Ok(None) };
         let mut msg = Box::new(as_shown(&said));
         if !matches!(cause, None | Some(Cause::Edit)) {
-            msg.content = Content::Text(String::new());
+            msg.content = Post::default().into();
         }
         let details = Box::new(Update { cause, ..self.details_in_context(reader, &msg)? });
         let happening = if item.is_message() { Happening::Posted } else { Happening::Changed };
@@ -136,7 +137,7 @@ impl<'a> Overview<'a> {
         let is_known = |user: &str| self.0.rights().may_know_user(reader, user);
         let display_names = RefCell::new(BTreeMap::new());
         let typed = each_mention(
-            ChatText::parse(said.content.text()).text,
+            said.post().text(),
             |name| people.has_account(name) || people.group(name).is_some(),
             |rest| {
                 let (name, users) = people.shown_at(rest)?;

@@ -8,9 +8,9 @@ use super::rooms::members::Rank;
 use super::store::MessageStore;
 use super::{Account, ReplicatedStorage};
 use crate::domain::Index;
-use crate::domain::content::{Cause, Reaction, Rule};
 use crate::domain::ids::partner;
-use crate::domain::stamped_chat::as_shown;
+use crate::protocol::content::{Cause, Reaction, Rule};
+use crate::protocol::stamped_chat::as_shown;
 use crate::server::planted::ChatFault;
 use crate::storage::backup::NeededFiles;
 

@@ -9,16 +9,14 @@
 use super::repeating::plan_of;
 use super::store::{Key, MessageStore};
 use super::upgrade::RulesVersion::{V0_6, V0_9};
-use super::{Change, Decoded, Denial, Effect, MarkEditor, Overview, ReplicatedStorage, Rights};
-use crate::domain::content::link_preview::with_preview;
-use crate::domain::content::notice::{Notice, missed_in_english};
-use crate::domain::content::quotation::Reference;
-use crate::domain::content::repeat::Repeat;
-use crate::domain::content::timer::Timer;
+use super::{Denial, Effect, MarkEditor, Overview, ReplicatedStorage, Rights};
 use crate::domain::hash::hash_of;
 use crate::domain::ids::{conversation, partner};
 use crate::domain::timestamp::AHEAD_MS_MAX;
-use crate::domain::{ChatText, Kind, Message};
+use crate::protocol::content::notice::{Notice, missed_in_english};
+use crate::protocol::content::repeat::Repeat;
+use crate::protocol::content::timer::Timer;
+use crate::protocol::{Change, Draft, Entry, Message};
 
 /// The session of these entries. Those of clients are hashes.
 pub(super) const TIMER_SESSION: &str = "timer";
@@ -32,11 +30,6 @@ pub(super) fn is_reminder(entry: &Message) -> bool {
     is_fired(entry) && partner(&entry.room_id, &entry.sender_id) == Some(&entry.sender_id)
 }
 
-fn reminder_tags(timer: &Timer) -> String {
-    let notice = timer.notice.as_deref().and_then(Notice::to_tag);
-    notice.map_or_else(|| ChatText::REMINDER.into(), |tag| format!("{};{tag}", ChatText::REMINDER))
-}
-
 /// What the id of each message of `timer` begins with.
 fn stem_of(user: &str, timer: &Timer) -> String {
     let hash = hash_of(&[format!("{user} {} {}", timer.id, timer.set_ms).as_bytes()]);
@@ -47,21 +40,18 @@ fn stem_of(user: &str, timer: &Timer) -> String {
 fn chat_of(user: &str, timer: &Timer) -> Message {
     let stem = stem_of(user, timer);
     let id = if timer.repeat.is_some() { format!("{stem}-{}", timer.at) } else { stem };
-    let (room_id, tags) = match &*timer.room_id {
-        "" => (conversation(user, user), reminder_tags(timer)),
-        room_id => (room_id.into(), String::new()),
+    let draft = Draft::words(&timer.text);
+    let (room_id, draft) = match &*timer.room_id {
+        "" => (conversation(user, user), draft.reminding(timer.notice.as_deref())),
+        room_id => (room_id.into(), draft),
     };
-    let text = ChatText { tags: &tags, text: &timer.text, ..ChatText::default() }.to_string();
-    let text = with_preview(&text, timer.link_preview.as_deref());
-    let chat = Message::of(Kind::Chat, user).with_id(id);
-    let chat = Message {
+    let post = draft
+        .post()
+        .with_link_preview(timer.link_preview.as_deref())
+        .with_quote(timer.quote.as_ref());
+    Message {
         session: Some(TIMER_SESSION.into()),
-        content: text.as_str().into(),
-        ..chat.in_room(room_id)
-    };
-    match &timer.quote {
-        Some(quote) => quote.attach(chat),
-        None => chat,
+        ..Message::chat(user, post).with_id(id).in_room(room_id)
     }
 }
 
@@ -155,8 +145,8 @@ impl MarkEditor<'_> {
         if is_reminder(entry) || !self.people.has_account(user) {
             return;
         }
-        let mut timer = self.due_reminder(entry, ChatText::parse(entry.content.text()).text.into());
-        timer.quote = Reference::sent_in(entry.content.text()).and_then(Result::ok);
+        let mut timer = self.due_reminder(entry, entry.post().text().into());
+        timer.quote = entry.post().quote().and_then(Result::ok).cloned();
         let (room, refusal) = (self.rights().place_for(user, room_id), refusal.of(entry));
         timer.repeat = repeat;
         let ends_repeat = timer.give_back(&room, &refusal.to_string());
@@ -168,8 +158,7 @@ impl MarkEditor<'_> {
     /// Reminds the owner of the timer that has sent `entry` of the accounts that its mentions have missed.
     fn report_missed(&mut self, entry: &Message) {
         let Message { sender_id: user, room_id, .. } = entry;
-        let mut missed =
-            self.rights().reach(user, room_id, ChatText::parse(entry.content.text()).text).missed;
+        let mut missed = self.rights().reach(user, room_id, entry.post().text()).missed;
         // Which words are unknown depends on the tables of Unicode, which the replicated state must not.
         missed.retain(|missed| !missed.users.is_empty());
         if !missed.is_empty() {
@@ -202,7 +191,7 @@ impl Rights<'_> {
 
 impl ReplicatedStorage {
     /// Applies an entry that [is fired](is_fired).
-    pub(super) fn fire(&mut self, entry: &Decoded, before_ms: u64) -> Effect {
+    pub(super) fn fire(&mut self, entry: &Entry, before_ms: u64) -> Effect {
         if let Change::Timer(plan) = entry.change() {
             return self.marks.plan_timer(entry, plan, self.now);
         }

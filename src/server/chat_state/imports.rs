@@ -25,15 +25,15 @@ use super::{
     Access, Account, Denial, Effect, MessageEditor, MessageStorage, Noted, Now, Overview, People,
     PeopleEditor, ReplicatedStorage, RoomEditor,
 };
-use crate::domain::content::audit::{Act, Record};
-use crate::domain::content::import::{
+use crate::domain::Index;
+use crate::domain::ids::{Name, partners};
+use crate::protocol::content::audit::{Act, Record};
+use crate::protocol::content::import::{
     EMOJI_UPLOADER, Fact, ImportItem, ImportedPerson, ImportedPost, ImportedRoom, Limit, Outline,
     PostKey, Readers, Runs, StoredFile, StoredPart, Survey,
 };
-use crate::domain::content::quotation::QUOTE_TAG;
-use crate::domain::content::{InboxItem, Role, SharedFile, Topic};
-use crate::domain::ids::{Name, partners};
-use crate::domain::{ChatText, Content, Index, Kind, Message, TextKind};
+use crate::protocol::content::{InboxItem, Role, SharedFile, Topic};
+use crate::protocol::{Draft, Message, Post, TextKind};
 
 mod extras;
 mod later;
@@ -159,7 +159,7 @@ impl Imports {
         key: PostKey,
     ) -> Read<Option<Index>> {
         let Some((room_id, index)) = self.find(messages, source, key)? else { return Ok(None) };
-        Ok(messages.message(room_id, index)?.filter(|msg| msg.kind() == Kind::Chat).map(|_| index))
+        Ok(messages.message(room_id, index)?.filter(Message::is_chat).map(|_| index))
     }
 
     /// The messages and tombstones of all parts of that post.
@@ -184,7 +184,7 @@ impl Imports {
                 StoredFile { name: upload.name, size: upload.size, hash }
             });
             let files = files.collect();
-            parts.push(StoredPart { part, is_deleted: msg.kind() != Kind::Chat, files });
+            parts.push(StoredPart { part, is_deleted: !msg.is_chat(), files });
         }
         Ok(parts)
     }
@@ -330,10 +330,9 @@ impl Imports {
             .patiently(|| self.root_of(editor.messages, &post))
             .unwrap_or_default();
         let said = Message {
-            content: Content::Text(content_of(&post, root.map(|(_, index)| index), editor.now)),
             session: Some(post.room.clone()),
             seq: Some(seq),
-            ..Message::of(Kind::Chat, &*post.by)
+            ..Message::chat(&*post.by, content_of(&post, root.map(|(_, index)| index), editor.now))
         };
         let said = said.with_id(&id).in_room(&room.name);
         let (files, thread) =
@@ -503,16 +502,12 @@ impl ReplicatedStorage {
 }
 
 /// The content of the CHAT that `post` becomes, with the tags that a client would have sent.
-fn content_of(post: &ImportedPost, root: Option<Index>, now: Now) -> String {
-    let files = post.files.iter().map(Index::to_string).collect::<Vec<_>>().join(",");
-    let reply = root.map(|index| format!("+draft/reply={index}"));
-    let files = (!files.is_empty()).then(|| format!("+roundtable/files={files}"));
-    let in_room =
-        root.filter(|_| post.in_room && now.has_rules(V0_4)).map(|_| ChatText::IN_ROOM.into());
-    let quote = post.extras.quote.as_ref().map(|_| QUOTE_TAG.into());
-    let poll = post.poll.filter(|_| now.has_rules(V0_9)).map(|poll| poll.tag().into());
-    let tags =
-        &[reply, in_room, files, quote, poll].into_iter().flatten().collect::<Vec<_>>().join(";");
-    let kind = if post.action { TextKind::Action } else { TextKind::Words };
-    ChatText { tags, kind, text: &post.text }.to_string()
+fn content_of(post: &ImportedPost, root: Option<Index>, now: Now) -> Post {
+    let mut draft =
+        Draft::new(if post.action { TextKind::Action } else { TextKind::Words }, &post.text);
+    if let Some(root) = root {
+        draft = draft.replying_to(root, post.in_room && now.has_rules(V0_4));
+    }
+    let poll = post.poll.filter(|_| now.has_rules(V0_9));
+    draft.with_files(&post.files).quoting_if(post.extras.quote.is_some()).with_poll(poll).post()
 }

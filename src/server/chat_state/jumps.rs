@@ -18,10 +18,11 @@
 use serde::{Deserialize, Serialize};
 
 use super::upgrade::RulesVersion::{V0_8, V0_9};
-use super::{Change, Decoded, Now, Overview, ReplicatedStorage};
+use super::{Now, Overview, ReplicatedStorage};
 use crate::domain::Index;
-use crate::domain::content::audit::Act;
 use crate::domain::timestamp::{JUMP_MS, is_jump};
+use crate::protocol::content::audit::Act;
+use crate::protocol::{Change, Entry};
 
 /// The id of the NOOP whose timestamp has jumped.
 pub(crate) const JUMP_ID: &str = "clock-jump";
@@ -212,7 +213,7 @@ impl ReplicatedStorage {
     }
 
     /// `entry` has moved the log time from `before_ms` to the present one.
-    pub(super) fn follow_time(&mut self, entry: &Decoded, before_ms: u64) {
+    pub(super) fn follow_time(&mut self, entry: &Entry, before_ms: u64) {
         let now = self.now;
         let noop_id = matches!(entry.change(), Change::Noop(_)).then_some(&*entry.message_id);
         let is_confirmation = match entry.change() {

@@ -12,18 +12,16 @@
 //! The secret of a link also needs the cluster's key, and the state has only its hash. No message changes this state: what is
 //! [unread] follows from the history.
 
-use std::collections::BTreeMap;
-
-use serde::{Deserialize, Serialize};
-
 use super::accounts::ways_in::Audited;
 use super::upgrade::RulesVersion::{V0_5, V0_6, V0_7};
 use super::{Account, Denial, Noted, Now, People, PeopleEditor, Tag};
-use crate::domain::content::Role;
-use crate::domain::content::audit::Act;
-use crate::domain::content::mail::{Email, OwnAddress};
-use crate::domain::refusal_text::sentence;
-use crate::domain::{Key, Secret, Token, TokenId};
+use crate::domain::email::Email;
+use crate::domain::sentence::sentence;
+use crate::domain::{Key, Token, TokenId};
+use crate::protocol::content::Role;
+use crate::protocol::content::audit::Act;
+use crate::protocol::content::mail::OwnAddress;
+pub(crate) use crate::protocol::entry::mail::{Change, Letter, MailEntry, Mailbox, Purpose};
 
 mod unread;
 mod words;
@@ -49,33 +47,6 @@ const NOT_WAITING: Denial = Denial::Forbidden(sentence!(
 const ELSEWHERE: Denial =
     Denial::Site(sentence!("the site that is the home of an account sends its mail"));
 
-/// What a mail is for, from the most urgent one.
-#[derive(
-    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, strum::Display,
-)]
-#[strum(serialize_all = "snake_case")]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Purpose {
-    Reset,
-    Confirmation,
-    Test,
-    Invitation,
-    Unread,
-    /// Tells the former address that it was replaced or removed.
-    Notice,
-}
-
-/// A mail that is owed.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Letter {
-    pub(crate) purpose: Purpose,
-    /// The log time at which it was asked for. A collected mail has the messages before that.
-    pub(crate) ms: u64,
-    /// Random. `None` before its `begin`.
-    #[serde(rename = "secret")]
-    pub(crate) salt: Option<Secret>,
-}
-
 impl Letter {
     /// The log time at which its link expires, and it is given up.
     pub(crate) fn until_ms(&self) -> u64 {
@@ -89,64 +60,6 @@ impl Letter {
         let sealed = key.map(|it| it.seal("mail link v1", salt.as_bytes()));
         Some(Token::derived("mail link", &sealed.unwrap_or(salt)))
     }
-}
-
-/// See the module.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct Mailbox {
-    pub(crate) own: Option<OwnAddress>,
-    pub(crate) owed: BTreeMap<Purpose, Letter>,
-    /// The hash of the last link that was mailed, and when that expires.
-    link: Option<(TokenId, u64)>,
-    /// It makes the link that ends the collected mails, which is the same in all of them.
-    #[serde(rename = "secret")]
-    stop: Option<Secret>,
-    /// Messages before this log time are not mailed.
-    told_ms: u64,
-    /// When the recent confirmations and tests were asked for, and the last reset.
-    asked_ms: Vec<u64>,
-    reset_ms: Option<u64>,
-    /// Whether the address was set with the password, or has brought the link for one. In version 0.5 a session was enough.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    is_proven: bool,
-    /// The former address, and the [`Purpose::Notice`] for it. It is not in `owed`, which version 0.5 must be able to read at another site.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    notice: Option<(Email, Letter)>,
-    /// The last confirmed address. It still names the account at a login until the new address is confirmed, but gets no links.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    former: Option<Email>,
-}
-
-/// A MAIL entry.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(tag = "kind", content = "change", rename_all = "snake_case")]
-pub(crate) enum MailEntry {
-    /// It is appended also for an unknown address, so that the answer takes the same time.
-    Forgot { email: Email },
-    /// A change of the account with this name.
-    Of(String, Change),
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Change {
-    Set {
-        email: Email,
-    },
-    Remove,
-    Collect(bool),
-    Test,
-    Invite {
-        email: Email,
-    },
-    Confirm(TokenId),
-    /// From the leader, with the hash of the link.
-    Begin(Letter, Option<TokenId>),
-    /// From the leader, with the reason if it has given up.
-    End(Letter, Option<String>),
-    /// From the leader, with the reply to a mail that stays queued.
-    Refused(Letter, String),
 }
 
 impl MailEntry {}

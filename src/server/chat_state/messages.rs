@@ -37,9 +37,10 @@ use super::store::{
     Count, End, Following, Item, Key, MessageStore, Needs, Oldest, Read, RoomSummary, Seek,
     WhichRooms,
 };
-use crate::domain::content::Cause;
+use crate::domain::Index;
 use crate::domain::ids::{partner, partners};
-use crate::domain::{Index, Message};
+use crate::protocol::Message;
+use crate::protocol::content::Cause;
 use crate::server::packed::Row;
 use crate::storage::history::{self, BlockId};
 

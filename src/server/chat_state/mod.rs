@@ -1,6 +1,6 @@
 //! The replicated state machine: messages and rooms, sessions with the ids of their messages, and accounts.
 //!
-//! The state is made of parts, each a type with private fields. [`change`] decodes an entry. [`apply`] passes it on to one of the [`editors`],
+//! The state is made of parts, each a type with private fields. [`Change`](crate::protocol::Change) decodes an entry. [`apply`] passes it on to one of the [`editors`],
 //! which may change only some of the parts. [`rights`] answers who may do what.
 //!
 //! | part | has | is changed by |
@@ -34,14 +34,14 @@
 use std::collections::BTreeMap;
 
 use crate::domain::Index;
-use crate::domain::content::ancestry::terms::TermEnds;
+use crate::protocol::content::ancestry::terms::TermEnds;
 
 mod apply;
 pub(crate) mod archive;
 pub(crate) mod audit;
 pub(crate) mod certificates;
 mod chain;
-pub(crate) mod change;
+
 mod editors;
 mod effect;
 pub(crate) mod enrolment;
@@ -78,7 +78,6 @@ mod unreadable;
 pub(crate) mod upgrade;
 
 pub use accounts::{Account, Login};
-pub(crate) use change::{Change, Decoded};
 pub(crate) use editors::{MarkEditor, MessageEditor, PeopleEditor, RoomEditor};
 pub(crate) use effect::Denial;
 pub use effect::Effect;
@@ -95,7 +94,7 @@ pub use people::{accounts, sessions};
 use relation::Relation;
 pub(crate) use rights::Rights;
 pub use rooms::access::Access;
-pub(crate) use rooms::invitations::members_of;
+pub(crate) use rooms::invitations::{members_of, members_of_entry};
 pub use sessions::Session;
 pub(crate) use sessions::{SESSION_IDS_MAX, SESSION_KEPT_MS};
 use shared_map::SharedMap;

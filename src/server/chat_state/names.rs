@@ -19,8 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use super::{Effect, Overview, ReplicatedStorage};
-use crate::domain::Message;
 use crate::domain::ids::{Name, partners};
+use crate::protocol::Message;
 
 /// The `message_id` of an entry that converts names and keeps them apart.
 pub(in crate::server) const KEEPS_APART: &str = "apart";

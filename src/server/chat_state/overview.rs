@@ -6,9 +6,11 @@ use super::ReplicatedStorage;
 use super::files::{KnownFile, Owner};
 use super::marks::Followed;
 use super::store::{MessageStore, Read};
-use crate::domain::content::{InboxItem, ListedRoom, Notify, Reason, StorageStatus, UnreadThread};
+use crate::domain::Index;
 use crate::domain::ids::partners;
-use crate::domain::{Index, Kind};
+use crate::protocol::content::{
+    InboxItem, ListedRoom, Notify, Reason, StorageStatus, UnreadThread,
+};
 
 /// Reads the state for such an answer.
 #[derive(Clone, Copy)]
@@ -105,8 +107,7 @@ impl<'a> Overview<'a> {
         if let Some(first) = followed.unread_from {
             let read = first.saturating_sub(1);
             let mut count = messages.count_unread(room_id, read)?;
-            let exists =
-                messages.message(room_id, first)?.is_some_and(|said| said.kind() == Kind::Chat);
+            let exists = messages.message(room_id, first)?.is_some_and(|said| said.is_chat());
             if !exists || messages.details(room_id, first)?.imported {
                 count += messages.count_imported(room_id, user, read)?;
             }

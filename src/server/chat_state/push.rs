@@ -11,24 +11,17 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{Denial, Login, Noted, Now, People, Relation};
-use crate::domain::content::Subscription;
-use crate::domain::content::login::Passwords;
-use crate::domain::{Index, Message, TokenId};
+use crate::domain::{Index, TokenId};
+use crate::protocol::Message;
+use crate::protocol::content::Subscription;
+use crate::protocol::content::login::Passwords;
+pub(crate) use crate::protocol::entry::push::{Progress, PushEntry, PushKey};
 
 mod news;
 mod wording;
 
 /// The most subscriptions of an account.
 pub(super) const SUBSCRIPTIONS_MAX: usize = 20;
-
-/// The key with which the cluster signs its pushes (RFC 8292). `Debug` never shows it.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct PushKey {
-    #[serde(with = "hex")]
-    pub(crate) secret: [u8; 32],
-    /// In base64url.
-    pub(crate) public: String,
-}
 
 impl fmt::Debug for PushKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -46,34 +39,6 @@ pub(crate) struct Subscribed {
     checked: Index,
     token: Option<TokenId>,
     pub(crate) to: Subscription,
-}
-
-/// How far pushes are done.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Progress {
-    /// The position of most subscriptions: they are owed no message up to this index.
-    pub(crate) up_to: Index,
-    /// The ids and positions of the others, by id.
-    pub(crate) behind: Vec<(Index, Index)>,
-}
-
-/// A PUSH entry.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(tag = "kind", rename_all = "snake_case")]
-pub(crate) enum PushEntry {
-    /// From the server that was asked for the key. The first one counts.
-    Key(PushKey),
-    Subscribe(Subscription),
-    Unsubscribe {
-        endpoint: String,
-    },
-    /// It changes no state, as in the versions that do not know it. The leader pushes when it applies it.
-    Test,
-    /// From the leader. `gone` are the subscriptions that their services have ended.
-    Sent {
-        progress: Progress,
-        gone: Vec<Index>,
-    },
 }
 
 /// A line of a snapshot.

@@ -1,14 +1,13 @@
-//! Finds the message that a [reference](crate::domain::content::quotation) names, and says what a reader gets of that message.
+//! Finds the message that a [reference](crate::protocol::content::quotation) names, and says what a reader gets of that message.
 
 use super::store::{MessageStore, Read};
 use super::{Overview, ReplicatedStorage};
-use crate::domain::content::quotation::{
-    Quotation, Quoted, QuotedMessage, Reference, is_bare_forward, is_quoting,
-};
+use crate::domain::Index;
 use crate::domain::hash::hash_of;
 use crate::domain::ids::partners;
 use crate::domain::visible::visible;
-use crate::domain::{Index, Kind, Message};
+use crate::protocol::Message;
+use crate::protocol::content::quotation::{Quotation, Quoted, QuotedMessage, Reference};
 
 /// The most messages of an answer, each quoted by the one before.
 pub(crate) const DEPTH_MAX: usize = 3;
@@ -34,7 +33,7 @@ pub(crate) struct Quotations<'a>(pub(crate) &'a ReplicatedStorage);
 impl Quotations<'_> {
     /// What the stored message `said` quotes.
     pub(crate) fn stored_with(self, said: &Message) -> Read<Option<Reference>> {
-        if !is_quoting(said.content.text()) {
+        if !said.post().is_quoting() {
             return Ok(None);
         }
         let details = self.0.messages.details(&said.room_id, said.seq.unwrap_or_default())?;
@@ -43,7 +42,7 @@ impl Quotations<'_> {
 
     /// The reference with which to quote `said`. A forwarded message without a comment stands for its original.
     pub(crate) fn reference_to(self, said: &Message) -> Read<Reference> {
-        if is_bare_forward(said.content.text())
+        if said.post().is_bare_forward()
             && let Some(original) = self.stored_with(said)?
         {
             return Ok(original);
@@ -63,7 +62,7 @@ impl Quotations<'_> {
             let found = messages.message(room_id, index)?;
             Ok(found.filter(|msg| fingerprint_of(msg) == reference.fingerprint))
         };
-        let is_kept = |msg: &Message| msg.kind() == Kind::Chat;
+        let is_kept = |msg: &Message| msg.is_chat();
         for index in messages.indexes_at(room_id, reference.ms)? {
             if let Some(said) = named_at(index)?.filter(is_kept) {
                 return Ok(Some(said));

@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rights;
-use crate::domain::content::reach::{Missed, Reach, Why};
 use crate::domain::mentions::{CHANNEL, HERE, Mention, TEXT_BYTES_MAX, names_in};
+use crate::protocol::content::reach::{Missed, Reach, Why};
 
 /// The most mentions that are reported as missed, and the most users for each. The answer must fit into a frame.
 const MISSED_MAX: usize = 50;

@@ -1,9 +1,9 @@
 //! The words for each right that a user may lack: the cause, and who can help.
 
 use super::Denial;
-use crate::domain::content::Role;
-use crate::domain::refusal_text::sentence;
-use crate::domain::{Cause, Message, RefusedRequest};
+use crate::domain::sentence::sentence;
+use crate::protocol::Cause;
+use crate::protocol::content::Role;
 
 impl Denial {
     pub(crate) const TOKEN_OF_PERSON: Self = Self::Forbidden(sentence!(
@@ -69,10 +69,5 @@ impl Denial {
             }
             Role::Admin => sentence!("only an admin may do this; ask one"),
         })
-    }
-
-    /// The refusal of the request `msg`.
-    pub(crate) fn of(self, msg: &Message) -> RefusedRequest {
-        self.to_error(&msg.message_id, msg)
     }
 }

@@ -10,8 +10,9 @@ use super::rooms::RoomRules;
 use super::rooms::removals::Removal;
 use super::store::{Count, MessageStore, Needs, WhichRooms};
 use super::{Account, Erasure, ReplicatedStorage, Session};
-use crate::domain::content::{Rule, Statistics};
-use crate::domain::{Entry, Index, TokenId};
+use crate::domain::{Index, TokenId};
+use crate::protocol::Entry;
+use crate::protocol::content::{Rule, Statistics};
 
 /// The memory of a session with its copies in snapshots, in bytes.
 const SESSION_BYTES: u64 = 1536;

@@ -11,11 +11,11 @@ use super::firing::TIMER_SESSION;
 use super::marks::Marks;
 use super::people::cards::zone_named;
 use super::{Effect, Now, Overview, ReplicatedStorage, Rights};
-use crate::domain::content::repeat::Repeat;
-use crate::domain::content::timer::{Timer, TimerRequest};
 use crate::domain::ids::partners;
 use crate::domain::timestamp::JUMP_MS;
-use crate::domain::{Kind, Message};
+use crate::protocol::Message;
+use crate::protocol::content::repeat::Repeat;
+use crate::protocol::content::timer::{Timer, TimerRequest};
 
 /// The times of `repeat` after `after_ms`. An unknown zone has none. Applying an entry must not ask this.
 pub(crate) fn times_after(repeat: &Repeat, after_ms: u64) -> impl Iterator<Item = u64> {
@@ -30,7 +30,7 @@ pub(super) fn plan_of(user: &str, timer: &Timer, now_ms: u64) -> Message {
         at @ Some(_) => TimerRequest::Change { id, at, text: None, repeat: None },
         None => TimerRequest::Cancel { id },
     };
-    let entry = Message::of(Kind::Timer, user).with_content(&plan);
+    let entry = Message::entry(user, &plan);
     Message { session: Some(TIMER_SESSION.into()), ..entry }
 }
 

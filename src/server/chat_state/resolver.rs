@@ -9,9 +9,10 @@ use super::rooms::Rooms;
 use super::rooms::access_index::Property;
 use super::upgrade::RulesVersion::V0_5;
 use super::{Access, Denial, People, RoomEditor};
-use crate::domain::content::resolve::{ID_MARK, Prefer};
 use crate::domain::ids::Name;
+use crate::domain::input::name::ID_MARK;
 use crate::domain::shown_names::key_of;
+use crate::protocol::content::resolve::Prefer;
 
 /// `typed` without its `sign`, in the form in which titles and display names are stored.
 fn bare(typed: &str, sign: char) -> String {

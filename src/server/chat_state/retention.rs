@@ -3,22 +3,7 @@
 //! Each site has its own `retain` and `retain-room`. If they differ between a room's former home and its next one, the next home keeps the
 //! former rule for that room, and a FORGET spares the room. That ends when an operator sets `retain` there, or names the room in `retain-room`.
 
-use std::collections::BTreeMap;
-
-use serde::{Deserialize, Serialize};
-
-/// What a site keeps of one room.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct Retention {
-    /// The age at which its messages are dropped, in milliseconds.
-    pub(crate) age_ms: Option<u64>,
-    /// The limit on the site's whole history. It is compared, but does not move, because it protects that site's disks.
-    pub(crate) site_bytes: Option<u64>,
-}
-
-/// By room.
-pub(crate) type Retentions = BTreeMap<String, Retention>;
+pub(crate) use crate::protocol::entry::settings::{Retention, Retentions};
 
 /// Removes from `retentions` those that end when the setting `name` gets this `value`.
 pub(crate) fn end_by_setting(retentions: &mut Retentions, name: &str, value: &str) {

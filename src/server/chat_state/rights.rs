@@ -20,8 +20,8 @@ use super::rooms::{Rooms, old_lists};
 use super::store::{MessageStore, WhichRooms};
 use super::{Denial, MessageStorage, People};
 use crate::domain::Index;
-use crate::domain::content::{Role, Rule};
 use crate::domain::ids::{conversation, partner, partners};
+use crate::protocol::content::{Role, Rule};
 
 /// Answers the questions about rights.
 #[derive(Clone, Copy)]

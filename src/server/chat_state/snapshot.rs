@@ -54,9 +54,9 @@ use super::{
     Access, Account, Erasure, Now, People, ReplicatedStorage, Session, SharedMap, SharedTable,
 };
 use crate::domain::checked::from_json;
-use crate::domain::content::SessionPresence;
-use crate::domain::content::ancestry::terms::TermEnds;
 use crate::domain::{Incarnation, Index};
+use crate::protocol::content::SessionPresence;
+use crate::protocol::content::ancestry::terms::TermEnds;
 use crate::storage::PackedBytes;
 use crate::storage::history::BlockIds;
 

@@ -17,8 +17,9 @@
 use std::ops::Bound;
 
 use super::messages::details::Details;
-use crate::domain::content::{Cause, RoomStatistics};
-use crate::domain::{Index, Message};
+use crate::domain::Index;
+use crate::protocol::Message;
+use crate::protocol::content::{Cause, RoomStatistics};
 use crate::storage::history::BlockId;
 
 /// The answer needs this block, which is not in memory. It is [wanted](super::messages::Cache::take_wanted) now.

@@ -2,9 +2,9 @@
 
 use super::store::{Item, Key, MessageStore as _, Seek};
 use super::*;
-use crate::domain::content::{Deletion, Registration, TermStart};
 use crate::domain::ids::{Name, Named};
-use crate::domain::{Content, Entry, Kind, Message};
+use crate::protocol::content::{Deletion, Registration, TermStart};
+use crate::protocol::{Content, Entry, Message, RecordType};
 
 mod files;
 mod guests;
@@ -15,9 +15,9 @@ mod rights;
 mod unreadable;
 mod upgrade;
 
-fn entry(seq: Index, message_type: Kind, session: &str, id: &str, at_ms: u64) -> Message {
+fn entry(seq: Index, record_type: RecordType, session: &str, id: &str, at_ms: u64) -> Message {
     let user = format!("user of {session}");
-    let mut msg = Message::of(message_type, user).with_id(id).in_room("lobby");
+    let mut msg = Message::of(record_type, user).with_id(id).in_room("lobby");
     (msg.seq, msg.session, msg.timestamp) = (Some(seq), Some(session.into()), Some(at_ms));
     msg
 }
@@ -25,24 +25,24 @@ fn entry(seq: Index, message_type: Kind, session: &str, id: &str, at_ms: u64) ->
 /// The first entry of a term.
 fn first_of_term(at_ms: u64) -> Message {
     let start = TermStart { converts_names: true, ..TermStart::default() };
-    let noop = Message::of(Kind::Noop, "n1").with_id(KEEPS_APART).with_content(&start);
+    let noop = Message::of(RecordType::Noop, "n1").with_id(KEEPS_APART).with_content(&start);
     Message { timestamp: Some(at_ms), ..noop }
 }
 
 fn chat(seq: Index, session: &str, id: &str, at_ms: u64) -> Entry {
-    let mut msg = entry(seq, Kind::Chat, session, id, at_ms);
+    let mut msg = entry(seq, RecordType::Chat, session, id, at_ms);
     msg.content = format!("text of {id}").as_str().into();
     msg.into()
 }
 
 fn join(seq: Index, session: &str, at_ms: u64, since: u64) -> Entry {
     let registration = Registration { since, ..Registration::default() };
-    entry(seq, Kind::ClientJoin, session, "", at_ms).with_content(&registration).into()
+    entry(seq, RecordType::ClientJoin, session, "", at_ms).with_content(&registration).into()
 }
 
 fn delete(seq: Index, session: &str, target: &str) -> Entry {
     let deletion = Deletion { target: target.into(), ..Deletion::default() };
-    entry(seq, Kind::Delete, session, "d", 0).with_content(&deletion).into()
+    entry(seq, RecordType::Delete, session, "d", 0).with_content(&deletion).into()
 }
 
 /// A state with the sessions `s` and `t`, registered by entries 1 and 2.
@@ -190,7 +190,10 @@ fn a_deleted_message_leaves_its_place() {
     let places = indexes_in_lobby(&storage);
     assert_eq!(places, [3, 4, 5]);
     assert_eq!(storage.messages("lobby").len(), 1);
-    assert_eq!(storage.messages.find("lobby", Key::Index(3)).unwrap()[0].content, Content::Empty);
+    assert_eq!(
+        storage.messages.find("lobby", Key::Index(3)).unwrap()[0].content,
+        Content::empty(RecordType::Delete)
+    );
     let after = storage.statistics();
     assert_eq!((before.messages, after.messages, after.deleted), (2, 1, 1));
     assert_eq!(before.bytes - after.bytes, "text of a".len() as u64);
@@ -216,10 +219,10 @@ fn only_who_said_a_message_deletes_it() {
 
 /// CLIENT_JOIN of `alice` with a correct password.
 fn login(seq: Index, session: &str, verifier: Option<&str>) -> Entry {
-    let verifier = verifier.map(str::to_string);
+    let verifier = verifier.map(Into::into);
     let registration =
         Registration { since: 5, verifier, authenticated: true, ..Registration::default() };
-    let mut msg = entry(seq, Kind::ClientJoin, session, "", 5).with_content(&registration);
+    let mut msg = entry(seq, RecordType::ClientJoin, session, "", 5).with_content(&registration);
     msg.sender_id = "alice".into();
     msg.into()
 }
@@ -297,7 +300,7 @@ fn with_old_names() -> ReplicatedStorage {
         let said = by(user, room, chat(seq, session, &format!("m{seq}"), 5));
         assert_eq!(storage.apply_entry(&said), Effect::Stored);
     }
-    let term_of_old = Message { content: Content::Empty, ..first_of_term(5) };
+    let term_of_old = Message { content: Content::empty(RecordType::Noop), ..first_of_term(5) };
     assert_eq!(
         storage.apply_entry(&Message { seq: Some(7), ..term_of_old }.into()),
         Effect::Nothing
@@ -463,7 +466,7 @@ fn a_frozen_state_does_not_change_with_the_one_that_goes_on() {
     let (frozen, before) = (storage.freeze(), storage.to_snapshot());
     storage.apply_entry(&chat(4, "s", "s-2", 6));
     let mut deletion = (*chat(5, "s", "s-3", 6)).clone();
-    deletion.set(Kind::Delete, deletion.content.clone());
+    deletion.content = Content::empty(RecordType::Delete);
     let target = Deletion { target: "s-1".into(), ..Deletion::default() };
     storage.apply_entry(&deletion.with_content(&target).into());
     assert_ne!(storage.to_snapshot(), before);

@@ -1,16 +1,13 @@
 //! The effect of an entry whose content does not fit its type. It is part of the data format: see [`change`](super::change).
 
-use super::change::Fallback;
 use super::rooms::old_lists;
-use super::{Decoded, Denial, Effect, ReplicatedStorage};
+use super::{Denial, Effect, ReplicatedStorage};
+use crate::protocol::Entry;
+use crate::protocol::entry::change::Fallback;
 
 impl ReplicatedStorage {
     /// Returns `None` if `entry` is skipped, or lacks its session.
-    pub(super) fn apply_unreadable(
-        &mut self,
-        entry: &Decoded,
-        fallback: Fallback,
-    ) -> Option<Effect> {
+    pub(super) fn apply_unreadable(&mut self, entry: &Entry, fallback: Fallback) -> Option<Effect> {
         let (id, user, room_id) = (entry.session.as_deref(), &entry.sender_id, &entry.room_id);
         Some(match fallback {
             Fallback::Skipped => return None,

@@ -20,10 +20,11 @@ pub(crate) mod trial;
 use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7, V0_8, V0_9};
 use super::rooms::old_lists;
 use super::{Effect, Now, ReplicatedStorage};
-use crate::domain::content::audit::{Act, Record};
-use crate::domain::content::{Release, Role};
-use crate::domain::refusal_text::sentence;
-use crate::domain::{Kind, Message};
+use crate::domain::sentence::sentence;
+use crate::protocol::content::audit::{Act, Record};
+use crate::protocol::content::{Release, Role};
+pub(crate) use crate::protocol::entry::rules::RulesVersion;
+use crate::protocol::{Message, RecordType};
 
 /// The message id of the entries with which a new chat gets its rules.
 pub(crate) const FOUNDING_ID: &str = "founding";
@@ -43,22 +44,6 @@ pub(crate) const HELD_BACK: [&str; 6] = [
     sentence!("repeating reminders and messages"),
     sentence!("quiet hours that differ by weekday"),
 ];
-
-/// The version whose rules decide what an entry does. Each version includes the rules of the earlier ones.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum RulesVersion {
-    #[default]
-    /// The number of each is the minor number of its release.
-    V0_2 = 2,
-    /// Details of messages, and the rooms of accounts. They begin with the first [conversion](super::messages::Conversion).
-    V0_3,
-    V0_4,
-    V0_5,
-    V0_6,
-    V0_7,
-    V0_8,
-    V0_9,
-}
 
 impl RulesVersion {
     /// The oldest version that opens data with these rules.
@@ -81,15 +66,15 @@ impl RulesVersion {
     }
 
     /// The type of the entry with which these rules begin.
-    pub(crate) fn first_entry(self) -> Option<Kind> {
+    pub(crate) fn first_entry(self) -> Option<RecordType> {
         match self {
             Self::V0_2 | Self::V0_3 => None,
-            V0_4 => Some(Kind::Upgrade),
-            V0_5 => Some(Kind::Migrate),
-            V0_6 => Some(Kind::Rules0_6),
-            V0_7 => Some(Kind::Rules0_7),
-            V0_8 => Some(Kind::Rules0_8),
-            V0_9 => Some(Kind::Rules0_9),
+            V0_4 => Some(RecordType::Upgrade),
+            V0_5 => Some(RecordType::Migrate),
+            V0_6 => Some(RecordType::Rules0_6),
+            V0_7 => Some(RecordType::Rules0_7),
+            V0_8 => Some(RecordType::Rules0_8),
+            V0_9 => Some(RecordType::Rules0_9),
         }
     }
 }

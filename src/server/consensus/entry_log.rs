@@ -15,9 +15,8 @@
 
 use std::collections::VecDeque;
 
-use crate::domain::content::TermStart;
-use crate::domain::raft_content::Configuration;
-use crate::domain::{Entry, Index, Kind, Message, Term};
+use crate::domain::{Index, Term};
+use crate::protocol::{Entry, Message, RecordType};
 use crate::server::packed::{Packed, Reader};
 
 /// Entries `base + 1 ..= last`, and the term of the one at `base`.
@@ -97,12 +96,12 @@ impl EntryLog {
     /// begins with a NOOP that names the previous term, or with the configuration of `--recover`. And index and term identify an entry
     /// (5.3). So it is enough to check where the term changes. Not detected: such entries at the end of the log.
     pub(crate) fn first_misplaced(&self) -> Option<Index> {
-        let follows = |previous: &Term, entry: Entry| match entry.kind() {
-            Kind::Noop => entry.content.parse().is_ok_and(|start: TermStart| {
-                start.previous_term.is_none_or(|named| named == *previous)
-            }),
-            Kind::Members => {
-                entry.content.parse().is_ok_and(|it: Configuration| it.voters.len() == 1)
+        let follows = |previous: &Term, entry: Entry| match entry.record_type() {
+            RecordType::Noop => entry
+                .term_start()
+                .is_some_and(|start| start.previous_term.is_none_or(|named| named == *previous)),
+            RecordType::Members => {
+                entry.configuration().is_some_and(|configuration| configuration.voters.len() == 1)
             }
             _ => false,
         };
@@ -238,7 +237,7 @@ pub(crate) fn size_of_entry(entry: &Message) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::Kind;
+    use crate::protocol::content::TermStart;
 
     fn term(counter: u64) -> Term {
         Term { counter, leader: "n1.1-0000".into() }
@@ -247,7 +246,7 @@ mod tests {
     fn log(terms: &[u64]) -> EntryLog {
         let mut log = EntryLog::new();
         for counter in terms {
-            log.append(Message::of(Kind::Chat, "a"), term(*counter));
+            log.append(Message::of(RecordType::Chat, "a"), term(*counter));
         }
         log
     }
@@ -291,11 +290,11 @@ mod tests {
         log.forget_up_to(3);
         assert_eq!((log.base(), log.last(), terms(&log)), (3, 4, vec![2]));
         assert_eq!([1, 3].map(|seq| log.term_at(seq)), [None, Some(Some(&term(2)))]);
-        assert_eq!(log.append(Message::of(Kind::Chat, "a"), term(3)).seq, Some(5));
+        assert_eq!(log.append(Message::of(RecordType::Chat, "a"), term(3)).seq, Some(5));
     }
 
     fn known() -> Message {
-        Message::of(Kind::Chat, "a")
+        Message::of(RecordType::Chat, "a")
     }
 
     #[test]
@@ -324,7 +323,7 @@ mod tests {
         let conflict = Entry::from(Message { seq: Some(4), term: Some(term(4)), ..known() });
         for log in [&mut packed, &mut plain] {
             assert!(log.insert(conflict.clone()));
-            log.append(Message::of(Kind::Chat, "b"), term(4));
+            log.append(Message::of(RecordType::Chat, "b"), term(4));
         }
         packed.pack(5, 0);
         assert_eq!((all(&packed), packed.end()), (all(&plain), plain.end()));
@@ -356,9 +355,9 @@ mod tests {
         let term = |counter| Term { counter, leader: "n1.1-00ff".into() };
         let noop = |previous| {
             let start = TermStart { previous_term: Some(term(previous)), ..TermStart::default() };
-            Message::of(Kind::Noop, "n1").with_content(&start)
+            Message::entry("n1", &start)
         };
-        let chat = || Message::of(Kind::Chat, "alice");
+        let chat = || Message::of(RecordType::Chat, "alice");
         let misplaced = |entries: [(Message, u64); 2]| {
             let mut log = EntryLog::new();
             log.append(noop(0), term(1));

@@ -23,11 +23,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use crate::domain::content::ancestry::Lineage;
-use crate::domain::content::machines::Machines;
-use crate::domain::content::{Join, Member, Members, MembersContent};
-use crate::domain::{Address, Kind, Message, NodeId};
+use crate::domain::{Address, NodeId};
 use crate::network::Transport;
+use crate::protocol::content::ancestry::Lineage;
+use crate::protocol::content::machines::Machines;
+use crate::protocol::content::{Join, Member, Members, MembersContent};
+use crate::protocol::{Message, PeerMessage, RecordType};
 use crate::server::step::Step;
 use crate::storage::LogIndex;
 
@@ -132,7 +133,7 @@ impl MembershipManager {
     pub(crate) fn has_had_backups(&self) -> bool {
         let place = self.machines.flags.get("backup-to");
         self.machines.had_backups
-            || place.is_some_and(|place| place.0 != crate::domain::content::settings::NONE)
+            || place.is_some_and(|place| place.0 != crate::protocol::content::settings::NONE)
     }
 
     /// Journals `machines`, unless the journal has the same values.
@@ -166,7 +167,7 @@ impl MembershipManager {
     pub(crate) fn bootstrap_join(&self, to: Option<&NodeId>, cm: &dyn Transport) {
         let cluster_id = self.members().map(|members| members.cluster_id);
         let join = Join { member: self.me.clone(), cluster_id };
-        let msg = Message::of(Kind::Join, self.node_id.as_str()).with_content(&join);
+        let msg = Message::new(self.node_id.as_str(), PeerMessage::Join(join));
         let all = self.links.iter().filter(|id| to.is_none_or(|to| to == *id));
         all.for_each(|id| cm.send_to_node(id, &msg));
     }
@@ -175,14 +176,14 @@ impl MembershipManager {
     /// here.
     pub(crate) fn recover(&mut self, record: &Message) {
         self.disks.recover(record);
-        if record.kind() != Kind::Members || record.seq.is_some() {
+        if record.record_type() != RecordType::Members || record.seq.is_some() {
             return;
         }
         if let Some(machines) = Machines::of_record(record) {
             self.machines = machines;
         } else if let Some(lineage) = Lineage::of_record(record) {
             self.lineage = lineage;
-        } else if let Ok(content) = record.content.parse()
+        } else if let Some(content) = record.members_note()
             && !matches!(content, MembersContent::Taken { .. } | MembersContent::Disks { .. })
         {
             // If this server proposed it, its own disk has it now.
@@ -191,9 +192,19 @@ impl MembershipManager {
         }
     }
 
-    /// What this server has journalled about the first members, as a message.
-    fn founding_message(&self) -> Message {
-        Message::of(Kind::Members, self.node_id.as_str()).with_content(&self.founding)
+    /// What this server knows about the first members, as a record for its journal.
+    fn founding_record(&self) -> Message {
+        Message::of(RecordType::Members, self.node_id.as_str()).with_content(&self.founding)
+    }
+
+    /// Sends the same to the server `to`.
+    fn send_founding(&self, to: &NodeId, step: &Step) {
+        if let Some(founding) = self.founding.clone() {
+            step.cm.send_to_node(
+                to,
+                &Message::new(self.node_id.as_str(), PeerMessage::Members(founding)),
+            );
+        }
     }
 
     /// Appends fresh copies of the records that have no index in the log: the first members, or their proposal, the
@@ -201,7 +212,7 @@ impl MembershipManager {
     pub(crate) fn write_again(&mut self, step: &Step) {
         self.disks.write(step);
         if self.founding.is_some() {
-            step.log.append(&self.founding_message());
+            step.log.append(&self.founding_record());
         }
         if self.machines != Machines::default() {
             step.log.append(&self.machines.to_record());
@@ -266,8 +277,10 @@ impl MembershipManager {
             self.count_taken(&proposer, cluster_id, step);
         } else {
             let taken = MembersContent::Taken { cluster_id };
-            let msg = Message::of(Kind::Members, self.node_id.as_str());
-            step.cm.send_to_node(&proposer, &msg.with_content(&taken));
+            step.cm.send_to_node(
+                &proposer,
+                &Message::new(self.node_id.as_str(), PeerMessage::Members(taken)),
+            );
         }
     }
 }

@@ -19,7 +19,8 @@
 //! Source: Ongaro and Ousterhout (2014), section 5.3.
 
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::{Entry, Index, Message, NodeId};
+use crate::domain::{Index, NodeId};
+use crate::protocol::{Entry, Message};
 use crate::storage::PackedBytes;
 
 mod entry_log;

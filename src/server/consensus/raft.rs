@@ -122,8 +122,9 @@ use std::time::Instant;
 
 use serde::Serialize;
 
-use crate::domain::raft_content::Configuration;
-use crate::domain::{Entry, Incarnation, Index, Kind, Message, NodeId};
+use crate::domain::{Incarnation, Index, NodeId};
+use crate::protocol::content::raft::Configuration;
+use crate::protocol::{Entry, Message, PeerMessage, RecordType};
 use crate::server::consensus::{EntryLog, StateMachine};
 use crate::server::settings::{AckRule, COMPACT_AFTER, UNCOMMITTED_BYTES_MAX};
 use crate::server::step::Step;
@@ -296,7 +297,7 @@ impl RaftNode {
             return false;
         }
         let configuration = Configuration { voters: voters.clone(), ..Configuration::default() };
-        let mut first = Message::of(Kind::Members, "").with_content(&configuration);
+        let mut first = Message::of(RecordType::Members, "").with_content(&configuration);
         first.seq = Some(1);
         self.insert(first.into(), step);
         true
@@ -363,13 +364,18 @@ impl RaftNode {
         }
     }
 
-    fn message(&self, message_type: Kind, content: &impl Serialize) -> Message {
-        Message::of(message_type, self.id.as_str()).with_content(content)
+    fn message(&self, content: PeerMessage) -> Message<PeerMessage> {
+        Message::new(self.id.as_str(), content)
+    }
+
+    /// A record for this server's journal.
+    fn record(&self, record_type: RecordType, content: &impl Serialize) -> Message {
+        Message::of(record_type, self.id.as_str()).with_content(content)
     }
 
     /// Sends a message once the current term and vote are on disk.
-    fn send_when_durable(&mut self, to: &NodeId, kind: Kind, content: &impl Serialize) {
-        self.journal.send_when_durable(to, self.message(kind, content));
+    fn send_when_durable(&mut self, to: &NodeId, content: PeerMessage) {
+        self.journal.send_when_durable(to, self.message(content));
     }
 
     /// Rules for all servers (Figure 2): adopts a higher term; a leader or candidate of the old one becomes a follower.

@@ -11,13 +11,12 @@
 
 use std::ops::{Deref, DerefMut};
 
-use crate::domain::content::{
+use crate::domain::{Address, ClusterId, Index, NodeId};
+use crate::protocol::content::raft::Configuration;
+use crate::protocol::content::{
     Join, JoinAck, Member, MemberRole, OrderStatus, Release, ServerAddress,
 };
-use crate::domain::raft_content::Configuration;
-use crate::domain::request_checks::parse;
-use crate::domain::{Address, Cause, ClusterId, Index, Kind, Message, NodeId};
-use crate::error::RequestError;
+use crate::protocol::{Cause, Message, PeerMessage, Refusal};
 use crate::server::ServerState;
 use crate::server::consensus::founding::{MembershipManager, names};
 use crate::server::consensus::raft::{ChangeRefused, LeaderPolicy, MembershipChange, RaftNode};
@@ -133,20 +132,15 @@ impl LogReplica {
     }
 
     /// Handles JOIN. Any server answers; the leader adds an unknown server as a learner.
-    fn handle_join(
-        &mut self,
-        from: &NodeId,
-        msg: &Message,
-        step: &Step,
-    ) -> Result<(), RequestError> {
+    fn handle_join(&mut self, from: &NodeId, join: Join, step: &Step) -> Result<(), Refusal> {
         let leader = self.node.leader().and_then(|id| {
             let members = self.membership.members()?;
             let address = members.get(&id)?.address.clone();
             Some(ServerAddress { id, address })
         });
-        let Join { member, .. } = parse(msg)?;
+        let member = join.member.clone();
         let removed = self.node.has_removed(from, &member.disk_id);
-        self.membership.handle_join(from, msg, leader, removed, step)?;
+        self.membership.handle_join(from, join, leader, removed, step)?;
         if self.node.configuration().disk_of(from).is_none() {
             let change = MembershipChange::AddLearner {
                 node_id: from.clone(),
@@ -192,35 +186,35 @@ impl LogReplica {
     pub(in crate::server) fn handle_message(
         &mut self,
         from: &NodeId,
-        msg: &Message,
+        content: PeerMessage,
         step: &Step,
-    ) -> Result<(), RequestError> {
-        match msg.kind() {
-            Kind::Join => self.handle_join(from, msg, step)?,
-            Kind::Members => self.membership.handle_members(from, msg, step)?,
-            Kind::Ack => {
-                let JoinAck::Joined { members, removed, .. } = parse(msg)?;
+    ) -> Result<(), Refusal> {
+        match content {
+            PeerMessage::Join(join) => self.handle_join(from, join, step)?,
+            PeerMessage::Members(members) => self.membership.handle_members(from, members, step)?,
+            PeerMessage::JoinAck(JoinAck::Joined { members, removed, .. }) => {
                 if let Some(members) = members {
-                    self.membership.take_valid(from, msg, members, step)?;
+                    self.membership.take_valid(from, members, step)?;
                 }
                 self.told_removed |=
                     removed && self.node.leader().is_none() && self.has_checked(from);
             }
             // The id of the cluster must be in the journal before any entry. The leader sends them again.
-            Kind::AppendEntries | Kind::InstallSnapshot if self.cluster_id().is_none() => {}
-            _ => self.node.handle_message(from, msg, step)?,
+            PeerMessage::AppendEntries(_) | PeerMessage::InstallSnapshot(_)
+                if self.cluster_id().is_none() => {}
+            content => self.node.handle_message(from, content, step)?,
         }
         self.note_log_end();
         Ok(())
     }
 
     /// Refuses other servers until `--recover` has made a new cluster. A leader of the former one would undo the restore.
-    pub(in crate::server) fn check_recovered(&self) -> Result<(), RequestError> {
+    pub(in crate::server) fn check_recovered(&self) -> Result<(), Refusal> {
         let Some(lost) = self.recover.filter(|it| Some(*it) == self.cluster_id()) else {
             return Ok(());
         };
         let reason = format!("the server with --recover is leaving the cluster with id {lost}");
-        Err(RequestError::WrongCluster { reason })
+        Err(Refusal::wrong_cluster(reason))
     }
 
     /// `--recover`: continues as a new cluster with one server. Does nothing if this server's cluster has another id, so the

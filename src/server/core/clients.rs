@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::domain::content::Wishes;
-use crate::domain::{Kind, Message, RequestError};
 use crate::network::ConnId;
+use crate::protocol::content::{Screen, Wishes};
+use crate::protocol::{Event, Message, OptIn, PeerMessage, Refusal, Request};
 use crate::server::core::connections::{Conn, LocalClient, Role};
 use crate::server::core::receiver::Receiver;
-use crate::server::core::{Blocked, Core, Request, not_ready};
+use crate::server::core::{Core, Incoming, not_ready};
 use crate::server::step::Step;
 
 /// How many messages of the history a joining client receives by default.
@@ -36,12 +36,12 @@ impl Core {
     /// Makes the connection of `request` that of its session. Its user may have logged in.
     pub(crate) fn attach_client(
         &mut self,
-        request: Request,
+        request: Incoming,
         wishes: &Wishes,
         logged_in: bool,
         may_return: bool,
     ) {
-        let Request { conn, session, user, .. } = request;
+        let Incoming { conn, session, user, .. } = request;
         log::info!("{user} connected");
         let client = LocalClient {
             conn,
@@ -51,10 +51,12 @@ impl Core {
             gaps: BTreeMap::new(),
         };
         self.clients.insert(session.into(), client);
-        if !(logged_in && self.presence.entries.is_some() && wishes.accepts(Kind::Presence)) {
+        if !(logged_in && self.presence.entries.is_some() && wishes.accepts(OptIn::Presence)) {
             self.presence.watchers.of_everybody.insert(session.into());
         }
-        if self.presence.entries.is_some() && wishes.accepts(Kind::People) && !wishes.changed_people
+        if self.presence.entries.is_some()
+            && wishes.accepts(OptIn::People)
+            && !wishes.changed_people
         {
             self.told_of_all_people.insert(conn);
         }
@@ -67,9 +69,9 @@ impl Core {
     }
 
     /// Notes what the HEARTBEAT `request` reports about the client's screen, if anything.
-    pub(crate) fn note_screen(&mut self, request: Request) {
+    pub(crate) fn note_screen(&mut self, request: Incoming, screen: &Screen) {
         if let Some(Conn { receiver, .. }) = self.conns.get_mut(&request.conn)
-            && receiver.hear(request.msg)
+            && receiver.hear(screen)
         {
             request.step.cm.set_pace(request.conn, receiver.pace());
         }
@@ -99,40 +101,53 @@ impl Core {
     }
 
     /// Refuses `msg` unless `session` is a member of the room.
-    pub(crate) fn must_be_member(&self, session: &str, msg: &Message) -> Result<(), RequestError> {
+    pub(crate) fn must_be_member(
+        &self,
+        session: &str,
+        msg: &Message<Request>,
+    ) -> Result<(), Refusal> {
         if self.is_member_here(session, &msg.room_id) {
             return Ok(());
         }
-        let (message_id, room_id) = (msg.message_id.clone(), msg.room_id.clone());
-        Err(RequestError::NotAMember { message_id, room_id })
+        let room_id = msg.room_id.clone();
+        Err(Refusal::not_a_member(&room_id))
     }
 
     /// Makes the request `message_id` wait until the client has read what it was sent, without a time limit.
-    pub(crate) fn must_read_first(
-        &mut self,
-        session: &str,
-        message_id: &str,
-        reason: &str,
-    ) -> Blocked {
+    pub(crate) fn must_read_first(&mut self, session: &str, reason: &str) -> Refusal {
         let conn = self.conn_of(session);
         if let Some(conn) = conn.and_then(|conn| self.conns.get_mut(&conn)) {
             conn.waiting = None;
         }
-        not_ready(message_id, reason)
+        not_ready(reason)
     }
 
     /// Like [`must_read_first`](Self::must_read_first), for the history of the room in the request.
-    pub(crate) fn must_read_room(&mut self, session: &str, message_id: &str) -> Blocked {
-        self.must_read_first(session, message_id, "the room's history is still being sent")
+    pub(crate) fn must_read_room(&mut self, session: &str) -> Refusal {
+        self.must_read_first(session, "the room's history is still being sent")
     }
 
-    pub(crate) fn ack(&self, msg: &Message) -> Message {
-        Message::of(Kind::Ack, self.server_id.as_str()).with_id(&msg.message_id)
+    pub(crate) fn ack<C>(&self, msg: &Message<C>) -> Message<Event> {
+        self.event(Event::Ack).with_id(&msg.message_id)
+    }
+
+    /// A message of this server to a client.
+    pub(crate) fn event(&self, content: Event) -> Message<Event> {
+        Message::new(self.server_id.as_str(), content)
+    }
+
+    /// Sends `conn` the answer to its request `message_id`.
+    pub(crate) fn answer(&self, conn: ConnId, message_id: &str, content: Event, step: &Step) {
+        step.cm.send_event(conn, self.event(content).with_id(message_id));
+    }
+
+    /// A message of this server to another one.
+    pub(crate) fn to_peer(&self, content: PeerMessage) -> Message<PeerMessage> {
+        Message::new(self.server_id.as_str(), content)
     }
 
     /// The error for a feature, `what`, that this design lacks.
-    pub(crate) fn unsupported(&self, msg: &Message, what: &'static str) -> RequestError {
-        let (message_id, design) = (msg.message_id.clone(), self.config.design.to_string());
-        RequestError::Unsupported { message_id, what, design }
+    pub(crate) fn unsupported(&self, what: &str) -> Refusal {
+        Refusal::unsupported(what, self.config.design)
     }
 }

@@ -10,15 +10,15 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::domain::refusal_text::RefusalText;
-use crate::domain::{Kind, Message, NodeId, RefusedRequest, RequestError, VectorClock};
+use crate::domain::{NodeId, VectorClock};
 use crate::network::ConnId;
 use crate::network::fairness::Bucket;
+use crate::protocol::{Code, Event, Message, Refusal, Wait};
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::receiver::Receiver;
 use crate::server::core::sessions::NAME_WAIT_MAX;
-use crate::server::core::{Blocked, Core, Handled};
+use crate::server::core::{Core, Handled};
 use crate::server::step::{Flow, Step};
 
 /// How long a new connection may be silent before it sends CLIENT_JOIN or HELLO.
@@ -90,16 +90,14 @@ pub(crate) struct Waiting {
     has_news: bool,
     /// How long it may wait.
     limit: Duration,
-    /// Whether only a specific answer can resume it. It is not retried after other changes.
-    is_answered: bool,
-    /// The error for the client when the limit is reached.
-    pub(crate) error: RequestError,
+    /// Only [`Wait::Change`] is retried after any change.
+    wait: Wait,
 }
 
 impl Waiting {
     /// Whether it waits for a user name that is in use.
     pub(crate) fn is_for_name(&self) -> bool {
-        matches!(self.error, RequestError::NameInUse { .. })
+        matches!(self.wait, Wait::Name(_))
     }
 
     /// Something changed. Returns whether to retry the request at `now`.
@@ -175,102 +173,64 @@ impl Core {
         }
     }
 
-    /// Completes a request: it is done, has to wait, or is refused with an error. `why_late` is the text for a wait that takes too long.
+    /// Completes the request `message_id`: it is done, has to wait, or is refused with an error.
     pub(crate) fn finish_request(
         &mut self,
         id: ConnId,
+        message_id: &str,
         done: Handled,
-        why_late: Option<RefusalText>,
         step: &Step,
     ) -> Flow {
         let Some(conn) = self.conns.get_mut(&id) else { return Flow::Close };
-        let (error, limit, is_answered) = match done {
-            Ok(()) => {
-                conn.waiting = None;
-                return Flow::Done;
-            }
-            Err(Blocked::RefuseBecause(error, reason)) => {
-                conn.waiting = None;
-                let refusal = RefusedRequest { text: None, ..error.into() };
-                return self.refuse_as(id, &refusal, [refusal.error.code(), &reason], step);
-            }
-            Err(Blocked::RefuseAs(error, words)) => {
-                conn.waiting = None;
-                let refusal = error.saying(RefusalText::fixed(words[1]));
-                return self.refuse_as(id, &refusal, *words, step);
-            }
-            Err(Blocked::Refuse(refusal)) => {
-                conn.waiting = None;
-                return self.refuse(id, refusal, step);
-            }
-            Err(Blocked::Wait(error @ RequestError::NameInUse { .. })) => {
-                (error, NAME_WAIT_MAX, true)
-            }
-            Err(Blocked::Wait(error)) => (error, WAIT_MAX, false),
-            Err(Blocked::WaitForAnswer(error, limit)) => (error, limit, true),
+        let earlier = conn.waiting.take();
+        let Err(mut refusal) = done else { return Flow::Done };
+        let Some(wait) = refusal.wait.take() else {
+            return self.refuse(id, message_id, &refusal, step);
         };
-        let since = conn.waiting.as_ref().map_or(step.now, |waiting| waiting.since);
+        let limit = match *wait {
+            Wait::Change => WAIT_MAX,
+            Wait::Answer(limit) => limit,
+            Wait::Name(_) => NAME_WAIT_MAX,
+        };
+        let since = earlier.as_ref().map_or(step.now, |waiting| waiting.since);
         if step.now >= since + limit {
-            conn.waiting = None;
-            let refusal = match why_late {
-                Some(text) => error.saying(text),
-                None => error.into(),
-            };
-            return self.refuse(id, refusal, step);
+            return self.refuse(id, message_id, &refusal, step);
         }
-        let (beat_at, retry_at, has_news) = match &conn.waiting {
+        let (beat_at, retry_at, has_news) = match earlier {
             Some(waiting) => (waiting.beat_at, waiting.retry_at, waiting.has_news),
             None => (step.now + WAIT_BEAT, step.now, false),
         };
-        let waiting = Waiting { since, beat_at, retry_at, has_news, limit, is_answered, error };
-        conn.waiting = Some(waiting.into());
         self.agenda.unsettled.insert(id);
-        self.agenda.retried.extend((!is_answered).then_some(id));
+        self.agenda.retried.extend((*wait == Wait::Change).then_some(id));
+        conn.waiting =
+            Some(Waiting { since, beat_at, retry_at, has_news, limit, wait: *wait }.into());
         Flow::Wait
     }
 
-    /// Sends `refusal` to `conn`, and closes the connection if its error requires it. The error may be about an earlier request than the one
-    /// that waits.
+    /// Refuses the request `message_id` of `conn`, and closes the connection if the code requires it. That may be an earlier request than
+    /// the one that waits, or none.
     pub(crate) fn refuse(
         &mut self,
         conn: ConnId,
-        refusal: impl Into<RefusedRequest>,
-        step: &Step,
-    ) -> Flow {
-        let refusal = refusal.into();
-        self.refuse_as(conn, &refusal, [refusal.error.code(), &refusal.to_string()], step)
-    }
-
-    fn refuse_as(
-        &mut self,
-        conn: ConnId,
-        refusal: &RefusedRequest,
-        [code, reason]: [&str; 2],
+        message_id: &str,
+        refusal: &Refusal,
         step: &Step,
     ) -> Flow {
         let Some(known) = self.conns.get_mut(&conn) else { return Flow::Close };
-        let (addr, is_stranger) = (known.addr, known.role == Role::New);
-        let error = &refusal.error;
-        if *error == RequestError::KeyNeeded {
-            self.key_faults.tell(error, &addr, step.now);
+        let (addr, is_stranger, code) = (known.addr, known.role == Role::New, &refusal.code);
+        if *code == Code::KeyNeeded {
+            self.key_faults.tell(refusal, &addr, step.now);
         } else {
             // Do not log errors of strangers, who could fill the disk. But operators must see those of servers.
-            let is_of_server = matches!(
-                error,
-                RequestError::WrongCluster { .. }
-                    | RequestError::NodeIdInUse { .. }
-                    | RequestError::OldCopy { .. }
-            );
-            let is_news = error.closes() && (!is_stranger || is_of_server);
+            let is_of_server =
+                matches!(code, Code::WrongCluster | Code::NodeIdInUse | Code::OldCopy);
+            let is_news = code.closes() && (!is_stranger || is_of_server);
             let level = if is_news { log::Level::Info } else { log::Level::Debug };
-            log::log!(level, "refused {addr} {code}: {reason}");
+            log::log!(level, "refused {addr} {code}: {refusal}");
         }
-        step.cm.send_to_conn(
-            conn,
-            &refusal.in_words(code, reason.into(), self.server_id.as_str()).to_frame(),
-        );
+        step.cm.send_event(conn, refusal.to_message(self.server_id.as_str(), message_id));
         self.charge(conn, REQUEST_WORK, step);
-        if !error.closes() {
+        if !code.closes() {
             return Flow::Done;
         }
         self.close(conn, "refused", step);
@@ -295,7 +255,7 @@ impl Core {
                 continue;
             };
             let Some(waiting) = &mut conn.waiting else { continue };
-            if !waiting.is_answered && waiting.is_retried(step.now) {
+            if waiting.wait == Wait::Change && waiting.is_retried(step.now) {
                 step.cm.resume(*id);
             }
         }
@@ -323,7 +283,7 @@ impl Core {
             let Some(waiting) = &mut conn.waiting else { continue };
             let is_free = |name: &str| self.presence.holder_of_name(name, "", step.now).is_none();
             if step.now >= waiting.since + waiting.limit
-                || matches!(&waiting.error, RequestError::NameInUse { name, .. } if is_free(name))
+                || matches!(&waiting.wait, Wait::Name(name) if is_free(name))
             {
                 // Retry the request. It is then refused, or gets the name.
                 step.cm.resume(*id);
@@ -331,8 +291,7 @@ impl Core {
                 step.cm.resume(*id);
             } else if step.now >= waiting.beat_at {
                 waiting.beat_at = step.now + WAIT_BEAT;
-                let beat = Message::of(Kind::Heartbeat, self.server_id.as_str());
-                step.cm.send_to_conn(*id, &beat.to_frame());
+                step.cm.send_event(*id, Message::new(self.server_id.as_str(), Event::Heartbeat));
             }
         }
         for (conn, dialled) in silent.into_iter().take(REFUSED_AT_ONCE) {
@@ -342,7 +301,7 @@ impl Core {
                 continue;
             }
             let seconds = HELLO_TIMEOUT.as_secs();
-            self.refuse(conn, &RequestError::HelloTimeout { seconds, dialled }, step);
+            self.refuse(conn, "", &Refusal::hello_timeout(seconds, dialled.as_deref()), step);
         }
     }
 }

@@ -13,7 +13,7 @@
 //! few run at a time ([`Dials::meet`](crate::server::core::dials::Dials::meet)). An answer is no longer than the
 //! question, and few are sent per second.
 //!
-//! If the cluster has a key, servers [seal](crate::domain::sealed) their datagrams and ignore those of servers that do
+//! If the cluster has a key, servers [seal](crate::protocol::sealed) their datagrams and ignore those of servers that do
 //! not.
 //!
 //! Two clusters may have the same name. So a server that belongs to a cluster ignores datagrams with another cluster
@@ -22,8 +22,9 @@
 
 use std::time::{Duration, Instant};
 
-use crate::domain::content::{DiscoveryContent, ServerAddress};
-use crate::domain::{Address, ClusterId, Incarnation, Kind, Message, NodeId};
+use crate::domain::{Address, ClusterId, Incarnation, NodeId};
+use crate::protocol::content::{DiscoveryContent, ServerAddress};
+use crate::protocol::{Message, PeerMessage};
 use crate::server::core::dials::Dials;
 use crate::server::core::neighbours::ServerInfo;
 use crate::server::core::{Core, split_address};
@@ -75,28 +76,33 @@ impl Core {
     }
 
     /// The announcement of this server.
-    pub(crate) fn news_of_itself(&self) -> Message {
+    pub(crate) fn news_of_itself(&self) -> Message<DiscoveryContent> {
         self.announcement_of(&self.config.incarnation, &self.config.address)
     }
 
     /// The announcement of another server that is connected here.
-    pub(crate) fn news_of(&self, info: &ServerInfo) -> Option<Message> {
-        Some(self.announcement_of(info.incarnation.as_ref()?, &info.address))
+    pub(crate) fn news_of(&self, info: &ServerInfo) -> Option<Message<PeerMessage>> {
+        Some(
+            self.announcement_of(info.incarnation.as_ref()?, &info.address)
+                .map(PeerMessage::Discovery),
+        )
     }
 
-    fn announcement_of(&self, incarnation: &Incarnation, address: &Address) -> Message {
-        self.discovery().with_content(&DiscoveryContent::Server {
-            cluster: self.config.cluster.clone(),
-            cluster_id: self.cluster_id(),
-            design: self.config.design.to_string(),
-            incarnation: incarnation.clone(),
-            address: address.clone(),
-        })
-    }
-
-    /// A DISCOVERY of this server, without content.
-    pub(crate) fn discovery(&self) -> Message {
-        Message::of(Kind::Discovery, self.server_id.as_str())
+    fn announcement_of(
+        &self,
+        incarnation: &Incarnation,
+        address: &Address,
+    ) -> Message<DiscoveryContent> {
+        Message::new(
+            self.server_id.as_str(),
+            DiscoveryContent::Server {
+                cluster: self.config.cluster.clone(),
+                cluster_id: self.cluster_id(),
+                design: self.config.design.to_string(),
+                incarnation: incarnation.clone(),
+                address: address.clone(),
+            },
+        )
     }
 
     /// How many servers are expected to found the cluster.

@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::domain::NodeId;
-use crate::domain::content::enrolment::Shared;
-use crate::domain::content::login::Passwords;
 use crate::domain::outbound::Outbound;
 use crate::domain::provider::ProviderSettings;
+use crate::protocol::content::enrolment::Shared;
+use crate::protocol::content::login::Passwords;
 use crate::server::settings::Outside;
 use crate::storage::objects::Stores;
 

@@ -23,12 +23,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use indexmap::IndexMap;
-use serde::Serialize;
 
-use crate::domain::content::{Heartbeat, Liveness, MetadataVersion, StorageStatus};
 use crate::domain::fast_map::FastHash;
-use crate::domain::{Kind, Message, NodeId, Term};
+use crate::domain::{NodeId, Term};
 use crate::network::Transport;
+use crate::protocol::content::{Heartbeat, Liveness, MetadataVersion, StorageStatus};
+use crate::protocol::{Message, PeerMessage};
 use crate::server::planted;
 use crate::server::settings::DetectorTiming;
 
@@ -47,7 +47,7 @@ pub enum TimerType {
 /// What this server reports about itself in its heartbeats. Other parts of the server set these fields.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OwnStatus {
-    /// See [`Hello::synced`](crate::domain::content::Hello::synced).
+    /// See [`Hello::synced`](crate::protocol::content::Hello::synced).
     pub synced: Option<u64>,
     /// See [`Heartbeat::kept`].
     pub kept: Option<(u64, u64)>,
@@ -188,7 +188,7 @@ impl FailureDetector {
         metadata: Option<MetadataVersion>,
         term: Option<&Term>,
     ) {
-        self.send_beat(cm, &self.heartbeat(metadata, term));
+        self.send_beat(cm, self.heartbeat(metadata, term));
     }
 
     /// The content of the next heartbeat.
@@ -199,12 +199,21 @@ impl FailureDetector {
     ) -> Heartbeat {
         let OwnStatus { synced, kept, storage, clock_ms, is_full } = self.own_status.clone();
         let term = term.cloned();
-        Heartbeat { term, metadata, synced, kept, storage, clock_ms, disk_full: is_full }
+        Heartbeat {
+            term,
+            metadata,
+            synced,
+            kept,
+            storage,
+            clock_ms,
+            disk_full: is_full,
+            ..Heartbeat::default()
+        }
     }
 
     /// [`send_heartbeat`](Self::send_heartbeat) with a content that a design has extended.
-    pub(crate) fn send_beat(&mut self, cm: &dyn Transport, beat: &impl Serialize) {
-        let msg = Message::of(Kind::Heartbeat, self.node.as_str()).with_content(beat);
+    pub(crate) fn send_beat(&mut self, cm: &dyn Transport, beat: Heartbeat) {
+        let msg = Message::new(self.node.as_str(), PeerMessage::Heartbeat(beat.into()));
         let everyone = self.beats.is_multiple_of(FAR);
         self.beats = self.beats.wrapping_add(1);
         for (id, timer) in &self.server_timers {

@@ -21,11 +21,12 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use crate::domain::content::ancestry::{Lineage, Successor};
-use crate::domain::content::operation::Original;
-use crate::domain::content::{ClusterIds, Hello};
-use crate::domain::{Address, ClusterId, Kind, Message, RequestError};
+use crate::domain::{Address, ClusterId};
 use crate::network::ConnId;
+use crate::protocol::content::ancestry::{Lineage, Successor};
+use crate::protocol::content::operation::Original;
+use crate::protocol::content::{ClusterIds, Hello};
+use crate::protocol::{Message, PeerMessage, RecordType, Refusal};
 use crate::server::core::Core;
 use crate::server::core::dials::Dials;
 use crate::server::core::discovery::Discovery;
@@ -183,7 +184,7 @@ impl Core {
         &self,
         hello: &Hello,
         dialled: Option<&str>,
-    ) -> Result<(), RequestError> {
+    ) -> Result<(), Refusal> {
         let (mine, theirs) = (&self.cluster.ids, hello.cluster_ids());
         let (Some(my_id), Some(their_id)) = (mine.first(), theirs.first()) else { return Ok(()) };
         let merges = !self.config.design.has_one_order() && self.is_named(hello, dialled);
@@ -195,7 +196,7 @@ impl Core {
              give one of them another --data, or the addresses of its own cluster",
             hello.id, self.server_id, self.config.cluster
         );
-        Err(RequestError::WrongCluster { reason })
+        Err(Refusal::wrong_cluster(reason))
     }
 
     /// Adds ids recovered from the log.
@@ -207,9 +208,8 @@ impl Core {
     }
 
     /// The message MEMBERS of the design `ring`, which is also a log record.
-    pub(crate) fn news_of_cluster(&self) -> Message {
-        let ids = ClusterIds { cluster_ids: self.cluster.ids.clone() };
-        Message::of(Kind::Members, self.server_id.as_str()).with_content(&ids)
+    pub(crate) fn news_of_cluster(&self) -> ClusterIds {
+        ClusterIds { cluster_ids: self.cluster.ids.clone() }
     }
 
     /// Datagrams of other servers may be lost in a flood. A new server must not take that for silence and found a cluster of its own.
@@ -238,8 +238,9 @@ impl Core {
             return;
         }
         let news = self.news_of_cluster();
-        step.log.append(&news);
-        step.cm.broadcast_to_all(&news);
+        step.log
+            .append(&Message::of(RecordType::Members, self.server_id.as_str()).with_content(&news));
+        step.cm.broadcast_to_all(&self.to_peer(PeerMessage::ClusterIds(news)));
         if let Some(id) = self.cluster.ids.first() {
             let how =
                 if before.is_empty() { "belongs to the" } else { "found another part of its" };

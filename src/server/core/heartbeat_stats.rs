@@ -8,8 +8,8 @@
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-use crate::domain::content::Lateness;
 use crate::domain::{NodeId, Term};
+use crate::protocol::content::Lateness;
 use crate::storage::LogIndex;
 
 /// A disk that takes this long for one record counts as full, in milliseconds.

@@ -7,7 +7,7 @@
 
 use super::planning::PlanQueue;
 use crate::domain::ClusterId;
-use crate::domain::content::operation::{
+use crate::protocol::content::operation::{
     BackupStatus, BucketStatus, DiskStatus, Operation, Order, Ownership, Progress, Skip, Task,
 };
 use crate::storage::objects::Stores;

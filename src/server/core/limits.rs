@@ -9,8 +9,8 @@
 //! No request is looked at while its connection pauses. After that, a CHAT meets the limits twice:
 //! [`admit_chats`](Core::admit_chats) before the engine gets it, and [`charge_chats`](Core::charge_chats) afterwards.
 
-use crate::domain::Chat;
-use crate::domain::content::Limit;
+use crate::protocol::Chat;
+use crate::protocol::content::Limit;
 use crate::server::core::clients::WAITING_BYTES_MAX;
 use crate::server::core::neighbours::SERVERS_MAX;
 use crate::server::core::{ChatRequest, Core, Handled, not_ready};
@@ -40,11 +40,11 @@ impl Core {
     /// The first CHATs that the limits of their sender allow in this step: at least one, or else the reason.
     pub(crate) fn admit_chats<'a>(&mut self, sent: ChatRequest<'a>) -> Handled<&'a [Chat<'a>]> {
         let ChatRequest { conn, session, chats, step } = sent;
-        let message_id = chats[0].message_id;
-        self.may_store(session, message_id)?;
-        self.may_write(session, message_id, step)?;
+
+        self.may_store(session)?;
+        self.may_write(session, step)?;
         if self.clients.get(&**session).is_some_and(|it| it.waiting_bytes >= WAITING_BYTES_MAX) {
-            return Err(not_ready(message_id, "too many messages wait for their acknowledgement"));
+            return Err(not_ready("too many messages wait for their acknowledgement"));
         }
         let chats = if self.is_crowded(conn) { &chats[..1] } else { chats };
         let mut controls = 0;

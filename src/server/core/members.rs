@@ -1,9 +1,11 @@
 //! The rooms that have a copy here, and their members on this server.
 
-use crate::domain::content::Entrant;
-use crate::domain::{Frame, Kind, Message, Room, VectorClock};
+use crate::domain::VectorClock;
 use crate::network::ConnId;
+use crate::protocol::content::Entrant;
+use crate::protocol::{Event, Message};
 use crate::server::core::Core;
+use crate::server::core::room::Room;
 use crate::server::step::Step;
 
 impl Core {
@@ -47,7 +49,7 @@ impl Core {
 
     /// Sends `notice`, which is about the user of the session `except`, to the other members of its room here. Nothing is
     /// sent while another session of the user is in the room.
-    pub(crate) fn notify_members(&self, notice: &Message, except: &str, step: &Step) {
+    pub(crate) fn notify_members(&self, notice: &Message<Event>, except: &str, step: &Step) {
         let logged_in = self.presence.get(except).is_some_and(|info| info.logged_in);
         self.notify_about(notice, (except, logged_in), step);
     }
@@ -55,7 +57,7 @@ impl Core {
     /// The same for a session that may have ended, and has `logged_in` or not. Returns how many clients were told.
     pub(super) fn notify_about(
         &self,
-        notice: &Message,
+        notice: &Message<Event>,
         (except, logged_in): (&str, bool),
         step: &Step,
     ) -> usize {
@@ -79,14 +81,12 @@ impl Core {
 
     /// Tells the other members of `room_id` here that `user` has entered it with `session`.
     pub(crate) fn tell_entered(&self, user: &str, session: &str, room_id: &str, step: &Step) {
-        let mut notice = Message::of(Kind::JoinRoom, user).in_room(room_id);
         let entrant = self.presence.get(session).map(|info| Entrant {
             logged_in: info.logged_in,
             real_name: info.profile.as_ref().map_or_default(|it| it.real_name.clone()),
         });
-        if let Some(entrant) = entrant.filter(|entrant| *entrant != Entrant::default()) {
-            notice = notice.with_content(&entrant);
-        }
+        let entrant = entrant.filter(|entrant| *entrant != Entrant::default());
+        let notice = Message::new(user, Event::JoinRoom(entrant)).in_room(room_id);
         self.notify_members(&notice, session, step);
     }
 
@@ -109,9 +109,10 @@ impl Core {
     }
 
     /// Sends `frame` to all members of `room_id` here.
-    pub(crate) fn show(&self, room_id: &str, frame: &Frame, step: &Step) {
+    pub(crate) fn show(&self, room_id: &str, notice: &Message<Event>, step: &Step) {
+        let frame = notice.to_frame();
         for conn in self.conns_in(room_id) {
-            step.cm.send_to_conn(conn, frame);
+            step.cm.send_to_conn(conn, &frame);
         }
     }
 }

@@ -13,9 +13,10 @@ use std::time::Instant;
 
 use indexmap::IndexMap;
 
+use crate::domain::NodeId;
 use crate::domain::fast_map::FastHash;
-use crate::domain::{NodeId, RequestError, Room};
 use crate::network::ConnId;
+use crate::protocol::Refusal;
 use crate::server::core::agenda::Agenda;
 use crate::server::core::connections::{Conn, LocalClient, Role};
 use crate::server::core::effective_settings::EffectiveSettings;
@@ -29,6 +30,7 @@ use crate::server::core::lifecycle::Lifecycle;
 use crate::server::core::limits::Quotas;
 use crate::server::core::neighbours::{RingNeighbor, ServerInfo};
 use crate::server::core::presence::Presence;
+use crate::server::core::room::Room;
 use crate::server::core::time_sync::TimeSync;
 use crate::server::election::Election;
 use crate::server::engine::CoreEvent;
@@ -58,6 +60,7 @@ pub mod presence;
 pub(crate) mod receiver;
 pub(crate) mod replays;
 mod request;
+pub mod room;
 pub(crate) mod sessions;
 pub(crate) mod status;
 mod succession;
@@ -65,7 +68,7 @@ pub mod time_sync;
 pub(crate) mod users;
 pub(crate) mod watchers;
 
-pub(crate) use request::{Blocked, ChatRequest, Handled, PeerMessage, Request, not_ready};
+pub(crate) use request::{ChatRequest, FromPeer, Handled, Incoming, not_ready};
 
 /// The state that all designs share. It has the attributes of the class diagram's `ServerNode`.
 #[derive(Debug)]
@@ -192,7 +195,7 @@ impl Core {
 
     /// Notifies all clients and servers, then closes their connections. The other servers close the ring at once.
     pub fn stop(&mut self, step: &Step) {
-        let frame = RequestError::ServerStopping.to_message(self.server_id.as_str()).to_frame();
+        let frame = Refusal::server_stopping().to_message(self.server_id.as_str(), "").to_frame();
         for (id, conn) in std::mem::take(&mut self.conns).sorted_unstable_by(|a, _, b, _| a.cmp(b))
         {
             if conn.role != Role::New {

@@ -11,9 +11,9 @@
 
 use std::time::Instant;
 
-use crate::domain::content::Liveness;
 use crate::domain::{Address, Incarnation, NodeId};
 use crate::network::ConnId;
+use crate::protocol::content::Liveness;
 use crate::server::core::Core;
 use crate::server::core::dials::Dials;
 use crate::server::step::Step;

@@ -19,15 +19,14 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use crate::domain::content::Release;
-use crate::domain::content::{Coordinator, ErrorContent, Hello, Liveness};
+use crate::domain::NodeId;
 use crate::domain::ids::{Name, partners};
-use crate::domain::message::kind::Forwarded;
-use crate::domain::{Kind, Message, NodeId, RequestError};
 use crate::network::ConnId;
+use crate::protocol::content::{Coordinator, Hello, Liveness, Release};
+use crate::protocol::peer::contents::Greeting;
+use crate::protocol::{Code, Forwarded, Message, PeerMessage, Refusal};
 use crate::server::core::lifecycle::Stop;
-use crate::server::core::succession::FullHello;
-use crate::server::core::{Core, Request};
+use crate::server::core::{Core, Incoming};
 use crate::server::settings::Admission;
 use crate::server::step::Step;
 
@@ -40,8 +39,8 @@ const ESTABLISHED: Duration = Duration::from_secs(1);
 impl Core {
     /// The HELLO that this server would send on `conn`.
     #[cfg(test)]
-    pub(crate) fn hello(&self, conn: ConnId) -> Message {
-        self.hello_from(conn, None, 0)
+    pub(crate) fn hello(&self, conn: ConnId) -> crate::protocol::Envelope {
+        self.hello_from(conn, None, 0).to_envelope()
     }
 
     /// Sends HELLO on the dialled connection `conn`.
@@ -55,7 +54,12 @@ impl Core {
         step.cm.send_to_conn(conn, &hello.to_frame());
     }
 
-    fn hello_from(&self, conn: ConnId, reached_at: Option<SocketAddr>, now_ms: u64) -> Message {
+    fn hello_from(
+        &self,
+        conn: ConnId,
+        reached_at: Option<SocketAddr>,
+        now_ms: u64,
+    ) -> Message<PeerMessage> {
         let conn = self.conns.get(&conn);
         let dialled = conn.and_then(|conn| conn.dialled.as_deref());
         let hello = Hello {
@@ -78,12 +82,13 @@ impl Core {
             dialled: dialled.map(String::from),
             refuses_guests: self.config.admission != Admission::Everyone,
         };
-        let hello = FullHello { hello, introduced: self.introduced(now_ms) };
-        Message::of(Kind::Hello, self.server_id.as_str()).with_content(&hello)
+        self.to_peer(PeerMessage::Hello(
+            Greeting { hello, introduced: self.introduced(now_ms) }.into(),
+        ))
     }
 
     /// Refuses a server that is too old, or of another cluster name, design or election.
-    pub(crate) fn check_cluster(&self, hello: &Hello) -> Result<(), RequestError> {
+    pub(crate) fn check_cluster(&self, hello: &Hello) -> Result<(), Refusal> {
         let Hello { cluster, design, election, id, .. } = hello;
         let (my_cluster, my_design) = (&self.config.cluster, self.config.design.name());
         let me = &self.server_id;
@@ -103,7 +108,7 @@ impl Core {
         } else {
             return Ok(());
         };
-        Err(RequestError::WrongCluster { reason })
+        Err(Refusal::wrong_cluster(reason))
     }
 
     /// Whether `hello` is a later start of a disk whose earlier start is still heard. Then it runs on a copy of the folder, and must not
@@ -183,26 +188,29 @@ impl Core {
     }
 
     /// Handles an election result. The leader may be a server that this one has not met.
-    pub(crate) fn handle_coordinator(&mut self, msg: &Message, news: &Coordinator, step: &Step) {
+    pub(crate) fn handle_coordinator(
+        &mut self,
+        msg: &Message<PeerMessage>,
+        news: &Coordinator,
+        step: &Step,
+    ) {
         self.hear_of_server(&news.term.leader.node_id(), &news.address, step.now);
         self.election_module.handle_message(msg, step.now, step.cm);
     }
 
     /// Handles the refusal of this connection by the other side. Only a trusted one can report that this server's id
     /// is taken.
-    pub(crate) fn handle_refusal(&mut self, request: Request) {
-        let Request { conn, msg, step, .. } = request;
+    pub(crate) fn handle_refusal(&mut self, request: Incoming, error: &Refusal) {
+        let Incoming { conn, step, .. } = request;
         let Some(known) = self.conns.get(&conn) else { return };
-        if let (Ok(error), Some(address)) =
-            (msg.content.parse::<ErrorContent>(), known.dialled.clone())
-        {
+        if let Some(address) = known.dialled.clone() {
             // A successor and a predecessor refuse each dial, and `explain` names them.
             let is_expected = self.successor().is_some()
                 || self.cluster.lineage.predecessors().iter().any(|old| **old == *address);
             let level = if is_expected { log::Level::Debug } else { log::Level::Warn };
             log::log!(level, "{address} refuses this server: {} ({})", error.reason, error.code);
             if request.is_trusted(self) {
-                self.heed_refusal(&error, Some(&address));
+                self.heed_refusal(error, Some(&address));
             }
         }
         self.close(conn, "refused by the other side", step);
@@ -210,10 +218,10 @@ impl Core {
 
     /// Acts on a refusal. Of two servers with the same id the one that is still starting stops, unless only discovery
     /// led it there. A server with an old copy of its disk must stop too.
-    pub(crate) fn heed_refusal(&mut self, error: &ErrorContent, dialled: Option<&str>) {
-        let is_taken = error.code == "NODE_ID_IN_USE" && !self.is_ready();
+    pub(crate) fn heed_refusal(&mut self, error: &Refusal, dialled: Option<&str>) {
+        let is_taken = error.code == Code::NodeIdInUse && !self.is_ready();
         let is_named = dialled.is_some_and(|address| self.cluster.dials.is_named(address));
-        if error.code == "OLD_COPY" {
+        if error.code == Code::OldCopy {
             self.fail(Stop::OldCopy, error.reason.clone());
         } else if is_taken && is_named {
             self.fail(Stop::Other, error.reason.clone());
@@ -225,11 +233,18 @@ impl Core {
 
 /// Whether the names of the user and the room in a message of another server are valid. Log records inside a message
 /// may have older names, and are not checked here.
-pub(crate) fn has_valid_names(msg: &Message) -> bool {
-    let is_of_user = msg.rules().forwarded == Forwarded::ForUser;
+pub(crate) fn has_valid_names(msg: &Message<PeerMessage>) -> bool {
+    use PeerMessage as P;
+    let is_of_user = match &msg.content {
+        P::Forwarded(entry) => entry.record_type().rules().forwarded == Forwarded::ForUser,
+        other => matches!(
+            other,
+            P::Chat(_) | P::ClientJoin(_) | P::ClientLeave(_) | P::JoinRoom(_) | P::LeaveRoom(_)
+        ),
+    };
     // Only the replicated log has conversations.
-    let is_private =
-        (msg.seq.is_some() || msg.rules().since.is_some()) && partners(&msg.room_id).is_some();
+    let is_private = (msg.seq.is_some() || matches!(msg.content, P::Typing(_)))
+        && partners(&msg.room_id).is_some();
     (msg.room_id.is_empty() || Name::is_valid(&msg.room_id) || is_private)
         && (!is_of_user || Name::is_valid(&msg.sender_id))
 }

@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::{Blocked, Core, Handled, Request};
-use crate::domain::content::plan::{Intent, Plan};
-use crate::domain::{Cause, RequestError};
+use super::{Core, Handled, Incoming};
 use crate::network::ConnId;
+use crate::protocol::content::plan::{Intent, Plan};
+use crate::protocol::{Cause, Refusal, Wait};
 use crate::server::step::Step;
 
 /// How long a request waits for its plan.
@@ -35,7 +35,7 @@ pub(crate) struct PlanQueue(BTreeMap<ConnId, (PlanJob, Stage)>);
 
 impl Core {
     /// The result of `job`, for which `request` waits. `None` if this server cannot make the plan.
-    pub(crate) fn await_plan(&mut self, request: Request, job: PlanJob) -> Handled<Option<Plan>> {
+    pub(crate) fn await_plan(&mut self, request: Incoming, job: PlanJob) -> Handled<Option<Plan>> {
         let Some(PlanQueue(queue)) = &mut self.jobs.plans else { return Ok(None) };
         let stage = match queue.remove(&request.conn).filter(|(known, _)| *known == job) {
             Some((_, Stage::Done(plan))) => return Ok(plan.map(|plan| *plan)),
@@ -43,18 +43,16 @@ impl Core {
             None => Stage::Queued,
         };
         queue.insert(request.conn, (job, stage));
-        let message_id = request.msg.message_id.clone();
-        let reason = "the consequences are not known yet".into();
-        Err(Blocked::WaitForAnswer(RequestError::NotReady { message_id, reason }, PLAN_WAIT_MAX))
+        let reason = "the consequences are not known yet";
+        Err(Refusal::not_ready(reason).after(Wait::Answer(PLAN_WAIT_MAX)))
     }
 
     /// Refuses `request` if its `intent` would displace a cluster that is found to run. Call it last, because each call checks again.
-    pub(crate) fn must_displace_nothing(&mut self, request: Request, intent: Intent) -> Handled {
+    pub(crate) fn must_displace_nothing(&mut self, request: Incoming, intent: Intent) -> Handled {
         let plan = self.await_plan(request, PlanJob::Veto(intent))?;
         let Some(reason) = plan.and_then(|plan| plan.veto) else { return Ok(()) };
-        let message_id = request.msg.message_id.clone();
-        let error = RequestError::ChangeRefused { message_id, reason, later: false };
-        Err(error.because(Cause::StillRuns).into())
+        let error = Refusal::no_change(reason);
+        Err(error.because(Cause::StillRuns))
     }
 
     /// Takes a queued job, and forgets the jobs of closed connections.

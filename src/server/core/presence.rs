@@ -17,9 +17,11 @@ use std::time::{Duration, Instant};
 use indexmap::IndexMap;
 
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::{Profile, SessionPresence};
 use crate::domain::fast_map::FastHash;
-use crate::domain::{Incarnation, Message, NodeId};
+use crate::domain::{Incarnation, NodeId};
+use crate::protocol::Message;
+use crate::protocol::content::{Profile, SessionPresence};
+use crate::protocol::peer::contents::Passage;
 use crate::server::core::status::first_page;
 use crate::server::core::watchers::Watchers;
 
@@ -42,7 +44,7 @@ pub struct Presence {
     /// How long the sessions of a lost server may take to reconnect, if that is longer than [`GRACE`].
     pub(crate) server_grace: Option<Duration>,
     /// Changes that the log of the design still has to get. `None` if servers announce them to each other instead.
-    pub(crate) entries: Option<Vec<Message>>,
+    pub(crate) entries: Option<Vec<Message<(Passage, crate::protocol::content::Presence)>>>,
     /// A hash map, because a join looks up each member of the room. A snapshot shares the sessions while it is written.
     sessions: IndexMap<String, Arc<SessionInfo>, FastHash>,
     /// The sessions of each user name. More than one for an account, or while a clash is being resolved.

@@ -2,35 +2,21 @@
 //!
 //! Most receivers of a message do not have its room on the screen. One write for each of them would cost more than all other work.
 
-use serde::Deserialize;
-
-use crate::domain::content::Wishes;
-use crate::domain::{Kind, Message};
 use crate::network::Pace;
+use crate::protocol::OptIn;
+use crate::protocol::content::{Screen, Wishes};
 
 /// The longest id of a conversation.
 const ROOM_BYTES_MAX: usize = 65;
 /// A client that awaits more rooms gets no [`Pace`], because each message is compared with each of them.
 const AWAITED_MAX: usize = 100;
 
-const _: () = assert!(Kind::ALL.len() <= u128::BITS as usize);
-
-/// HEARTBEAT from a client, beside [`ClientHeartbeat`](crate::domain::content::ClientHeartbeat). Earlier servers ignore it.
-#[derive(Clone, Debug, Deserialize)]
-struct Screen {
-    shows: Box<str>,
-    #[serde(default)]
-    hidden: bool,
-    /// The other rooms whose messages the client wants at once. With this list it asks for a [`Pace`].
-    awaits: Option<Box<[Box<str>]>>,
-}
-
 /// A part of each connection's record.
 #[derive(Clone, Debug, Default)]
 #[expect(clippy::struct_excessive_bools, reason = "each may hold with each other one")]
 pub(crate) struct Receiver {
-    /// One bit for each [`Kind`] of notice that the client has asked for.
-    accepted: u128,
+    /// One bit for each [`OptIn`] of notice that the client has asked for.
+    accepted: u16,
     /// Whether the client uses rooms without joining them, and so gets none of their frames.
     pub(crate) is_visitor: bool,
     /// See [`Wishes::all_changes`].
@@ -48,23 +34,24 @@ pub(crate) struct Receiver {
 impl Receiver {
     /// A client with the `wishes` of its CLIENT_JOIN, which `has_account` or not.
     pub(crate) fn new(wishes: &Wishes, has_account: bool) -> Self {
-        let accepted = Kind::ALL.iter().filter(|kind| wishes.accepts(**kind));
         Self {
-            accepted: accepted.map(|kind| bit_of(*kind)).sum(),
+            accepted: wishes.accepts.iter().fold(0, |bits, notice| bits | bit_of(*notice)),
             is_visitor: wishes.visits,
             wants_all_changes: wishes.all_changes,
             wants_context: wishes.context,
             wants_changed_people: wishes.changed_people,
-            is_alerted: has_account && wishes.accepts(Kind::Rooms),
+            is_alerted: has_account && wishes.accepts(OptIn::Rooms),
             screen: None,
         }
     }
 
     /// Notes what the HEARTBEAT `msg` reports about the screen. Returns whether it reports anything.
-    pub(crate) fn hear(&mut self, msg: &Message) -> bool {
+    pub(crate) fn hear(&mut self, screen: &Screen) -> bool {
         let fits = |room_id: &str| room_id.len() <= ROOM_BYTES_MAX;
-        let screen = msg.content.parse::<Screen>().ok().filter(|screen| fits(&screen.shows));
-        let Some(mut screen) = screen else { return false };
+        if !fits(&screen.shows) {
+            return false;
+        }
+        let mut screen = screen.clone();
         screen.awaits.take_if(|rooms| {
             !self.is_alerted || rooms.len() > AWAITED_MAX || !rooms.iter().all(|room| fits(room))
         });
@@ -72,8 +59,8 @@ impl Receiver {
         true
     }
 
-    pub(crate) fn accepts(&self, kind: Kind) -> bool {
-        self.accepted & bit_of(kind) != 0
+    pub(crate) fn accepts(&self, notice: OptIn) -> bool {
+        self.accepted & bit_of(notice) != 0
     }
 
     /// Whether the client has reported what it shows, as the chat page does.
@@ -113,8 +100,8 @@ impl Receiver {
     }
 }
 
-const fn bit_of(kind: Kind) -> u128 {
-    1 << kind as u32
+const fn bit_of(notice: OptIn) -> u16 {
+    1 << notice as u32
 }
 
 #[cfg(test)]
@@ -122,11 +109,12 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::testing::message_types;
 
     fn page(has_account: bool, screen: &Value) -> Receiver {
-        let wishes = Wishes { accepts: vec!["ROOMS".into()], ..Wishes::default() };
+        let wishes = Wishes { accepts: vec![OptIn::Rooms], ..Wishes::default() };
         let mut receiver = Receiver::new(&wishes, has_account);
-        assert!(receiver.hear(&Message::of(Kind::Heartbeat, "").with_content(screen)));
+        assert!(receiver.hear(&serde_json::from_value(screen.clone()).unwrap()));
         receiver
     }
 
@@ -158,6 +146,9 @@ mod tests {
     #[test]
     fn a_client_accepts_only_the_notices_that_it_names() {
         let receiver = page(true, &json!({"shows": ""}));
-        assert!(Kind::ALL.iter().filter(|kind| receiver.accepts(**kind)).eq([&Kind::Rooms]));
+        let notices = message_types::all().into_iter();
+        let is_accepted =
+            |name: &&str| receiver.accepts(serde_json::from_value(json!(name)).unwrap());
+        assert!(notices.filter(is_accepted).eq(["ROOMS"]));
     }
 }

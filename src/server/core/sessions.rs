@@ -14,15 +14,16 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::domain::content::{ClientJoin, Leave, Presence, Profile};
+use crate::domain::NodeId;
 use crate::domain::ids::Name;
-use crate::domain::request_checks::invalid;
-use crate::domain::{Kind, Message, NodeId, RequestError};
 use crate::network::{ConnId, Frames};
+use crate::protocol::content::{ClientJoin, Leave, Presence, Profile};
+use crate::protocol::peer::contents::Passage;
+use crate::protocol::{Event, Message, PeerMessage, Refusal, Request, Wait};
 use crate::server::core::connections::Conn;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::presence::GRACE;
-use crate::server::core::{Blocked, Core, Handled, Request};
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::engine::CoreEvent;
 use crate::server::step::Step;
 
@@ -82,7 +83,7 @@ impl Core {
             });
             count += left.len();
             left.retain(|room_id| {
-                self.announce(Kind::LeaveRoom, &session, room_id, step)
+                self.announce(Passage::LeaveRoom, &session, room_id, step)
                     && self.presence.leave(&session, room_id)
             });
             self.departs(&session, user, Leave::default(), left);
@@ -93,51 +94,55 @@ impl Core {
     /// too. Otherwise it is made when its entry of the log is applied.
     pub(crate) fn announce(
         &mut self,
-        message_type: Kind,
+        passage: Passage,
         session: &str,
         room_id: &str,
         step: &Step,
     ) -> bool {
-        self.announce_as(message_type, session, room_id, false, step)
+        self.announce_as(passage, session, room_id, false, step)
     }
 
     /// Like [`announce`](Self::announce), for a session that may return if it is `away`.
     pub(crate) fn announce_as(
         &mut self,
-        message_type: Kind,
+        passage: Passage,
         session: &str,
         room_id: &str,
         away: bool,
         step: &Step,
     ) -> bool {
         let Some(info) = self.presence.get(session) else { return true };
-        let profile = info.profile.clone().filter(|_| message_type == Kind::ClientJoin);
+        let profile = info.profile.clone().filter(|_| passage == Passage::ClientJoin);
         let presence = Presence { away, profile, ..info.announced(session) };
-        let msg =
-            Message::of(message_type, info.user.as_str()).in_room(room_id).with_content(&presence);
+        let msg = Message::new(info.user.as_str(), (passage, presence)).in_room(room_id);
         match &mut self.presence.entries {
             Some(entries) => entries.push(Message { session: Some(session.into()), ..msg }),
-            None => step.cm.broadcast_to_all(&msg),
+            None => step
+                .cm
+                .broadcast_to_all(&msg.map(|(passage, presence)| passage.for_peers(presence))),
         }
         self.presence.entries.is_none()
     }
 
     /// A design without accounts that refuses guests asks for one password, with each connection. Returns whether it was checked.
-    pub(crate) fn check_shared_password(&self, msg: &Message, join: &ClientJoin) -> Handled<bool> {
-        let message_id = msg.message_id.clone();
+    pub(crate) fn check_shared_password(
+        &self,
+        msg: &Message<Request>,
+        join: &ClientJoin,
+    ) -> Handled<bool> {
         let error = match (&self.config.key, &join.password) {
             (Some(key), Some(password)) if key.is_shared_password(password) => return Ok(true),
             _ if self.takes_guests() => return Ok(false),
-            (_, Some(_)) => RequestError::WrongPassword { message_id },
-            (_, None) => RequestError::PasswordNeeded { message_id, name: msg.sender_id.clone() },
+            (_, Some(_)) => Refusal::wrong_password(),
+            (_, None) => Refusal::password_needed(&msg.sender_id),
         };
-        Err(error.into())
+        Err(error)
     }
 
     /// Gives `session` of the client that joins with `msg` its name, unless another client uses it, and makes this server the
     /// one that it is connected to.
-    pub(crate) fn admit_session(&mut self, request: Request, join: &ClientJoin) -> Handled {
-        let Request { session, user, step, .. } = request;
+    pub(crate) fn admit_session(&mut self, request: Incoming, join: &ClientJoin) -> Handled {
+        let Incoming { session, user, step, .. } = request;
         if let Some((holder, info)) = self.presence.holder_of_name(user, session, step.now) {
             let (holder, node) = (holder.to_string(), info.node.clone());
             return Err(self.await_name(request, &holder, &node));
@@ -148,25 +153,25 @@ impl Core {
             // Both servers have reached the greatest epoch. Accepting the session here too would leave it on two
             // servers.
             let later = self.presence.get(session).map(|info| info.node.to_string());
-            return Err(RequestError::SessionMoved { node: later.unwrap_or_default() }.into());
+            return Err(Refusal::session_moved(later.unwrap_or_default()));
         }
         let profile = join.profile.clone().filter(|profile| profile.is_valid_for(user));
         self.presence.set_profile(session, profile.map(Arc::new));
-        self.announce(Kind::ClientJoin, session, "", step);
+        self.announce(Passage::ClientJoin, session, "", step);
         Ok(())
     }
 
     /// Checks that `session` belongs to the user that joins with `msg`, and that its client has no later connection.
     /// `connection` is the client's own count.
-    pub(crate) fn check_session(&self, request: Request, connection: Option<u64>) -> Handled {
-        let Request { session, user, msg, .. } = request;
+    pub(crate) fn check_session(&self, request: Incoming, connection: Option<u64>) -> Handled {
+        let Incoming { session, user, .. } = request;
         let known = self.presence.get(session);
         if known.is_some_and(|info| info.user != user) {
-            return Err(invalid(msg, "this session belongs to another user name").into());
+            return Err(Refusal::invalid("this session belongs to another user name"));
         }
         if let Some(later) = known.filter(|info| info.is_after(connection)) {
             // The client has since moved on. The network was slow, or this server was suspended.
-            return Err(RequestError::SessionMoved { node: later.node.to_string() }.into());
+            return Err(Refusal::session_moved(&later.node));
         }
         Ok(())
     }
@@ -185,7 +190,7 @@ impl Core {
 
     /// Ends `session`, which was connected here or is lost, and tells all servers.
     pub(crate) fn session_left(&mut self, session: &str, step: &Step) {
-        let is_over = self.announce_as(Kind::ClientLeave, session, "", false, step);
+        let is_over = self.announce_as(Passage::ClientLeave, session, "", false, step);
         self.detach(session);
         if is_over {
             self.remove_session(session);
@@ -266,7 +271,7 @@ impl Core {
             self.presence.set_away(session, heard_at);
             return self.session_left(session, step);
         }
-        if self.announce_as(Kind::ClientLeave, session, "", true, step) {
+        if self.announce_as(Passage::ClientLeave, session, "", true, step) {
             self.presence.set_away(session, step.now);
         }
         self.end_memberships(session);
@@ -293,15 +298,15 @@ impl Core {
     /// Closes the connection `old`, because `session` is now connected to `node`.
     pub(crate) fn move_session(&mut self, session: &str, old: ConnId, node: &str, step: &Step) {
         self.detach(session);
-        self.refuse(old, &RequestError::SessionMoved { node: node.into() }, step);
+        self.refuse(old, "", &Refusal::session_moved(node), step);
     }
 
     /// A client wants a name that the session `holder` on `node` is using. The holder is asked for a sign of life. The
     /// client waits until the holder answers, fails to answer, or leaves. If the name is still taken then, the request
     /// is refused. A holder that is away keeps the name for its grace time.
-    pub(crate) fn await_name(&mut self, request: Request, holder: &str, node: &NodeId) -> Blocked {
-        let Request { conn, msg, step, .. } = request;
-        let (message_id, name) = (msg.message_id.clone(), msg.sender_id.clone());
+    pub(crate) fn await_name(&mut self, request: Incoming, holder: &str, node: &NodeId) -> Refusal {
+        let Incoming { conn, msg, step, .. } = request;
+        let name = msg.sender_id.clone();
         let is_away = self.presence.get(holder).is_some_and(|info| info.away_since.is_some());
         let waiting = self.conns.get_mut(&conn).and_then(|conn| conn.waiting.as_mut());
         let is_asked = waiting.as_ref().is_some_and(|waiting| waiting.is_for_name());
@@ -314,10 +319,10 @@ impl Core {
             self.doubt_client(holder, step);
         } else if asks && let Some(info) = self.presence.get(holder) {
             let question = Presence { away: true, doubted: true, ..info.announced(holder) };
-            let question = Message::of(Kind::ClientLeave, name.as_str()).with_content(&question);
+            let question = Message::new(name.as_str(), PeerMessage::ClientLeave(question));
             step.cm.send_to_node(node, &question);
         }
-        Blocked::Wait(RequestError::NameInUse { message_id, name, node: node.to_string() })
+        Refusal::name_in_use(&name, node.as_str()).after(Wait::Name(name))
     }
 
     /// Another client wants the name of `session`. Its client has [`ANSWER_MAX`] to give a sign of life.
@@ -355,7 +360,7 @@ impl Core {
     /// Asks a silent client for a sign of life. Unless that `is_urgent`, a page that gets batches gets the question with its next batch.
     pub(crate) fn probe_client(&self, session: &str, is_urgent: bool, step: &Step) {
         let Some(conn) = self.conn_of(session) else { return };
-        let beat = Message::of(Kind::Heartbeat, self.server_id.as_str()).to_frame();
+        let beat = self.event(Event::Heartbeat).to_frame();
         if is_urgent || !self.is_receiver(conn, |page| page.is_hidden() || page.pace().is_some()) {
             return step.cm.send_to_conn(conn, &beat);
         }
@@ -365,7 +370,7 @@ impl Core {
     /// Disconnects a client that did not answer.
     pub(crate) fn client_failed(&mut self, session: &str, step: &Step) {
         if let Some(client) = self.clients.get(session) {
-            self.refuse(client.conn, &RequestError::ClientTimeout, step);
+            self.refuse(client.conn, "", &Refusal::client_timeout(), step);
         }
     }
 
@@ -443,7 +448,7 @@ impl Core {
 }
 
 /// The notice that `user` has left `room_id`.
-fn left(user: &str, room_id: &str, leave: &Leave) -> Message {
-    let notice = Message::of(Kind::LeaveRoom, user).in_room(room_id);
-    if *leave == Leave::default() { notice } else { notice.with_content(leave) }
+fn left(user: &str, room_id: &str, leave: &Leave) -> Message<Event> {
+    Message::new(user, Event::LeaveRoom((*leave != Leave::default()).then(|| leave.clone())))
+        .in_room(room_id)
 }

@@ -1,9 +1,8 @@
 //! The parts of a status that need no engine.
 
-use crate::domain::content::{HeldBack, Liveness, RoomStatus, ServerStatus, StatusRequest};
-use crate::domain::request_checks::parse;
-use crate::domain::{Content, Message, RequestError, Room};
+use crate::protocol::content::{HeldBack, Liveness, RoomStatus, ServerStatus};
 use crate::server::core::Core;
+use crate::server::core::room::Room;
 use crate::server::step::Step;
 
 /// The most rooms in one answer.
@@ -59,15 +58,6 @@ impl Core {
 pub(crate) fn first_page<T>(all: impl IntoIterator<Item = T>, most: usize) -> (Vec<T>, bool) {
     let mut all = all.into_iter();
     (all.by_ref().take(most).collect(), all.next().is_some())
-}
-
-/// The name after which `msg` wants the list of rooms to start.
-pub(crate) fn rooms_after(msg: &Message) -> Result<String, RequestError> {
-    if msg.content == Content::Empty {
-        return Ok(String::new());
-    }
-    let StatusRequest { after } = parse(msg)?;
-    Ok(after.unwrap_or_default())
 }
 
 /// The most held-back messages in a status.

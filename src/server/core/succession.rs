@@ -1,4 +1,4 @@
-//! Stops an old server when it meets a chat that has [taken over](crate::domain::content::ancestry) from its own.
+//! Stops an old server when it meets a chat that has [taken over](crate::protocol::content::ancestry) from its own.
 //!
 //! ```text
 //!   old ── HELLO ──────────────────▶ new       new dials:   new ── HELLO with its introduction ──▶ old
@@ -15,23 +15,13 @@
 
 use std::time::Instant;
 
-use serde::Serialize;
-
-use crate::domain::content::Hello;
-use crate::domain::content::ancestry::{Introduced, Introduction, Lineage, Successor};
-use crate::domain::{Address, Cause, ClusterId, Kind, Message, RefusedRequest, RequestError};
+use crate::domain::{Address, ClusterId};
 use crate::network::ConnId;
+use crate::protocol::content::ancestry::{Introduced, Introduction, Lineage, Successor};
+use crate::protocol::peer::contents::Greeting;
+use crate::protocol::{Cause, PeerMessage, Refusal};
 use crate::server::core::Core;
 use crate::server::step::Step;
-
-/// HELLO, and its addition.
-#[derive(Serialize)]
-pub(super) struct FullHello {
-    #[serde(flatten)]
-    pub(super) hello: Hello,
-    #[serde(flatten)]
-    pub(super) introduced: Introduced,
-}
 
 impl Core {
     /// The chat that has taken over from this server's chat. With `--recover`, the server is about to leave the old chat.
@@ -40,18 +30,17 @@ impl Core {
     }
 
     /// The refusal of a client's request `message_id`, if there is a successor.
-    pub(crate) fn refusal_for_successor(&self, message_id: &str) -> Option<RefusedRequest> {
+    pub(crate) fn refusal_for_successor(&self) -> Option<Refusal> {
         let successor = self.successor()?;
-        let error =
-            RequestError::NotReady { message_id: message_id.into(), reason: successor.reason() };
+        let error = Refusal::not_ready(successor.reason());
         let site_url = successor.server_url().map(Box::from);
-        Some(RefusedRequest { site_url, ..error.because(Cause::Superseded) })
+        Some(Refusal { site_url, ..error.because(Cause::Superseded) })
     }
 
     /// Whether a new server would join a chat that has a successor. Either this server or the sender of `hello` may be the new one.
-    pub(crate) fn would_join_old_chat(&self, hello: &Hello, msg: &Message) -> bool {
+    pub(crate) fn would_join_old_chat(&self, Greeting { hello, introduced }: &Greeting) -> bool {
         let is_sender_old = || {
-            let told = msg.content.parse().ok().and_then(|told: Introduced| told.introduction);
+            let told = introduced.introduction.as_ref();
             told.is_some_and(|told| told.lineage.successor().is_some() || told.may_stop)
         };
         let is_old = self.successor().is_some() || self.claimant().is_some();
@@ -74,14 +63,16 @@ impl Core {
     pub(crate) fn introduce_chat(&self, conn: ConnId, step: &Step) {
         let introduced = self.introduced(step.wall_ms);
         if introduced.introduction.is_some() {
-            let msg = Message::of(Kind::Members, self.server_id.as_str());
-            step.cm.send_to_conn(conn, &msg.with_content(&introduced).to_frame());
+            step.cm.send_to_conn(
+                conn,
+                &self.to_peer(PeerMessage::Introduction(introduced)).to_frame(),
+            );
         }
     }
 
     /// Learns from the introduction in `msg`, which a trusted server has sent. Returns whether `msg` has one.
-    pub(crate) fn hear_introduction(&mut self, msg: &Message, step: &Step) -> bool {
-        let Ok(Introduced { introduction: Some(told) }) = msg.content.parse() else { return false };
+    pub(crate) fn hear_introduction(&mut self, introduced: &Introduced, step: &Step) -> bool {
+        let Some(told) = &introduced.introduction else { return false };
         let (own, mut lineage) = (self.cluster_id(), self.cluster.lineage.clone());
         // A joining server knows its chat before its log does.
         own.inspect(|id| lineage.learn_cluster(*id));
@@ -90,12 +81,12 @@ impl Core {
                 self.cluster.note_other_server(id, address, step.now);
             }
             if lineage.successor().is_some() || self.config.recover == own {
-                lineage.hear(&told, step.wall_ms);
+                lineage.hear(told, step.wall_ms);
             } else {
                 // What the lineage would take as its successor is only a claimant yet.
                 let (known, met_at) = self.cluster.claimant.take().unzip();
                 let undone = lineage.set_successor(known);
-                lineage.hear(&told, step.wall_ms);
+                lineage.hear(told, step.wall_ms);
                 let claimant = lineage.successor().cloned();
                 self.cluster.claimant = claimant.map(|chat| (chat, met_at.unwrap_or(step.now)));
                 lineage.set_successor(undone);
@@ -167,14 +158,14 @@ impl Core {
         for server in self.servers.values() {
             server.conn.inspect(|conn| self.introduce_chat(*conn, step));
         }
-        match (was_stopped, self.refusal_for_successor("")) {
+        match (was_stopped, self.refusal_for_successor()) {
             (false, Some(refusal)) => {
                 log::error!(
                     "{refusal}; it stops serving, and keeps its data; see roundtable explain"
                 );
                 self.lifecycle.end_readiness();
                 for conn in self.conns_of(self.clients.keys()) {
-                    self.refuse(conn, refusal.clone(), step);
+                    self.refuse(conn, "", &refusal, step);
                 }
             }
             (true, None) => log::warn!("the take-over is undone, so this server serves again"),

@@ -21,7 +21,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::domain::content::TimeState;
+use crate::protocol::content::TimeState;
 
 /// How long the last answer remains valid when no server answers any more.
 pub(crate) const HOLDOVER: Duration = Duration::from_secs(3600);

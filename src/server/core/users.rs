@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::domain::content::{Profile, UserStatus, Users, UsersRequest};
 use crate::domain::ids::Name;
-use crate::domain::request_checks::parse;
-use crate::domain::{Frame, Kind, Message};
 use crate::network::ConnId;
+use crate::protocol::content::{Profile, UserStatus, Users, UsersRequest};
+use crate::protocol::peer::contents::Passage;
+use crate::protocol::{Event, Frame, Message};
 use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::presence::SessionInfo;
 use crate::server::core::status::first_page;
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{Core, Incoming};
 use crate::server::step::Step;
 
 /// The most users in one answer. Others wait while it is made.
@@ -24,12 +24,13 @@ impl Core {
     /// and adds what only the engine knows.
     pub(crate) fn answer_users(
         &mut self,
-        request: Request,
+        request: Incoming,
+        asked: UsersRequest,
         may_know: impl Fn(&str) -> bool,
         complete: impl Fn(&Self, &mut UserStatus),
-    ) -> Handled {
-        let Request { conn, session, user, msg, step } = request;
-        let UsersRequest { names, after, watch, former, profile } = parse(msg)?;
+    ) {
+        let Incoming { conn, session, user, step, .. } = request;
+        let UsersRequest { names, after, watch, former, profile } = asked;
         if let Some(profile) = profile.filter(|profile| profile.is_valid_for(user)) {
             self.change_profile(conn, session, profile, step);
         }
@@ -62,9 +63,9 @@ impl Core {
         };
         let count = presence.count_users() as u64;
         let users = Users { users, count, next, changed: false };
-        request.reply(self, &users);
-        self.charge_told(conn, users.users.iter().map(|user| 1 + user.rooms.len()).sum(), step);
-        Ok(())
+        let told = users.users.iter().map(|user| 1 + user.rooms.len()).sum();
+        request.reply(self, Event::Users(users));
+        self.charge_told(conn, told, step);
     }
 
     /// Changes how the user of `session` is shown. The client pays for the notices.
@@ -75,7 +76,7 @@ impl Core {
         }
         let is_renamed = known.is_none_or(|known| known.real_name != profile.real_name);
         self.presence.set_profile(session, Some(profile.into()));
-        self.announce(Kind::ClientJoin, session, "", step);
+        self.announce(Passage::ClientJoin, session, "", step);
         let mut told = 0;
         if is_renamed {
             self.tell_profile(session, step);
@@ -128,7 +129,7 @@ impl Core {
             let users = latest.map(SessionInfo::status).into_iter().collect();
             let count = self.presence.count_users() as u64;
             let users = Users { users, count, ..Users::default() };
-            let notice = Message::of(Kind::Users, name).with_content(&users);
+            let notice = Message::new(name, Event::Users(users));
             step.cm.send_deferred(&self.conns_of(&sessions), &notice.to_frame());
         }
     }
@@ -136,9 +137,14 @@ impl Core {
     /// The user of `session` has another real name: tells the clients here that may see the user.
     pub(crate) fn tell_profile(&self, session: &str, step: &Step) {
         let Some(user) = self.presence.get(session).map(SessionInfo::status) else { return };
-        let notice = Message::of(Kind::Users, &*user.name);
+
         let users = Users { users: vec![user.clone()], changed: true, ..Users::default() };
-        self.tell_acquaintances(&user.name, &notice.with_content(&users).to_frame(), true, step);
+        self.tell_acquaintances(
+            &user.name,
+            &Message::new(&*user.name, Event::Users(users)).to_frame(),
+            true,
+            step,
+        );
     }
 
     /// Sends `frame` to the clients of `user` here, to those that share a room with `user`, and if `to_watchers` to those that

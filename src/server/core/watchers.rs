@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::domain::content::UserStatus;
+use crate::protocol::content::UserStatus;
 
 /// How many users that went are remembered.
 const FORMER_MAX: usize = 500;

@@ -36,12 +36,11 @@ use std::collections::BTreeSet;
 use std::ops::Bound;
 use std::time::Instant;
 
-use serde::Serialize;
-
 use super::{COUNTER_MAX, Election, ElectionTiming, is_round};
-use crate::domain::content::{Coordinator, ElectionOk, Question};
-use crate::domain::{Address, Incarnation, Kind, Message, NodeId, Term};
+use crate::domain::{Address, Incarnation, NodeId, Term};
 use crate::network::Transport;
+use crate::protocol::content::{Coordinator, ElectionOk, Question};
+use crate::protocol::{Message, PeerMessage};
 use crate::server::ServerState;
 use crate::server::planted;
 
@@ -119,11 +118,11 @@ impl BullyElection {
     }
 
     /// The content of `msg`. `None` if it is no message of the Bully, or is malformed.
-    pub fn parse_message(msg: &Message) -> Option<BullyMessage> {
-        let parsed = match msg.kind() {
-            Kind::Election => BullyMessage::Question(msg.content.parse().ok()?),
-            Kind::ElectionOk => BullyMessage::Ok(msg.content.parse().ok()?),
-            Kind::Coordinator => BullyMessage::Coordinator(msg.content.parse().ok()?),
+    pub fn parse_message(msg: &Message<PeerMessage>) -> Option<BullyMessage> {
+        let parsed = match &msg.content {
+            PeerMessage::BullyQuestion(question) => BullyMessage::Question(question.clone()),
+            PeerMessage::ElectionOk(ok) => BullyMessage::Ok(ok.clone()),
+            PeerMessage::Coordinator(news) => BullyMessage::Coordinator(news.clone()),
             _ => return None,
         };
         let counter = match &parsed {
@@ -134,13 +133,13 @@ impl BullyElection {
         is_round(counter).then_some(parsed)
     }
 
-    fn send<T: Serialize>(&self, to: &NodeId, kind: Kind, content: &T, cm: &dyn Transport) {
-        cm.send_to_node(to, &Message::of(kind, self.node.as_str()).with_content(content));
+    fn send(&self, to: &NodeId, content: PeerMessage, cm: &dyn Transport) {
+        cm.send_to_node(to, &Message::new(self.node.as_str(), content));
     }
 
     fn announce(&self, to: &NodeId, term: &Term, cm: &dyn Transport) {
         let news = Coordinator { term: term.clone(), address: self.address.clone() };
-        self.send(to, Kind::Coordinator, &news, cm);
+        self.send(to, PeerMessage::Coordinator(news), cm);
     }
 
     /// Campaigns in the current round: asks the higher ids, or becomes leader if there are none.
@@ -150,7 +149,7 @@ impl BullyElection {
         let question = Question { candidate: self.node.clone(), counter: self.counter };
         let mut asked = false;
         for id in self.others.range::<NodeId, _>(higher) {
-            self.send(id, Kind::Election, &question, cm);
+            self.send(id, PeerMessage::BullyQuestion(question.clone()), cm);
             asked = true;
         }
         if asked {
@@ -224,7 +223,7 @@ impl BullyElection {
     fn answer(&mut self, candidate: &NodeId, is_new: bool, now: Instant, cm: &dyn Transport) {
         // LAB bully: send ELECTION_OK, and take over a new round.
         let ok = ElectionOk { id: self.node.clone(), counter: self.counter };
-        self.send(candidate, Kind::ElectionOk, &ok, cm);
+        self.send(candidate, PeerMessage::ElectionOk(ok), cm);
         if is_new {
             self.campaign(now, cm);
         }
@@ -247,7 +246,7 @@ impl BullyElection {
 }
 
 impl Election for BullyElection {
-    fn handle_message(&mut self, msg: &Message, now: Instant, cm: &dyn Transport) {
+    fn handle_message(&mut self, msg: &Message<PeerMessage>, now: Instant, cm: &dyn Transport) {
         match Self::parse_message(msg) {
             Some(BullyMessage::Question(question)) => self.handle_question(&question, now, cm),
             Some(BullyMessage::Ok(ok)) => self.handle_ok(&ok, now),

@@ -36,9 +36,10 @@ use std::cmp::Ordering;
 use std::time::Instant;
 
 use super::{COUNTER_MAX, Election, ElectionTiming, is_round};
-use crate::domain::content::{ElectionContent, Side};
-use crate::domain::{Incarnation, Kind, Message, NodeId, Term};
+use crate::domain::{Incarnation, NodeId, Term};
 use crate::network::Transport;
+use crate::protocol::content::{ElectionContent, Side};
+use crate::protocol::{Message, PeerMessage};
 use crate::server::ServerState;
 use crate::server::planted;
 
@@ -112,32 +113,45 @@ impl ElectionModule {
     }
 
     /// The diagram's `ConstructElectionMessage`: the probe of candidate `id` in phase `k` on its `d`-th hop.
-    pub fn construct_election_message(&self, id: &NodeId, k: u32, d: u64, toward: Side) -> Message {
+    pub fn construct_election_message(
+        &self,
+        id: &NodeId,
+        k: u32,
+        d: u64,
+        toward: Side,
+    ) -> Message<PeerMessage> {
         let (id, counter) = (id.clone(), self.counter);
-        self.message(&ElectionContent::Probe { id, counter, k, d, toward })
+        self.message(ElectionContent::Probe { id, counter, k, d, toward })
     }
 
     /// The diagram's `ConstructReplyMessage`: no server on this side has a higher id than `id` in phase `k`.
-    pub fn construct_reply_message(&self, id: &NodeId, k: u32, d: u64, toward: Side) -> Message {
+    pub fn construct_reply_message(
+        &self,
+        id: &NodeId,
+        k: u32,
+        d: u64,
+        toward: Side,
+    ) -> Message<PeerMessage> {
         let (id, counter) = (id.clone(), self.counter);
-        self.message(&ElectionContent::Reply { id, counter, k, d, toward })
+        self.message(ElectionContent::Reply { id, counter, k, d, toward })
     }
 
     /// The diagram's `ConstructLeaderAnnoucementMessage`: `id` won the election with this term.
-    pub fn construct_leader_announcement_message(&self, id: &NodeId, term: &Term) -> Message {
-        self.message(&ElectionContent::Announcement { id: id.clone(), term: term.clone() })
+    pub fn construct_leader_announcement_message(
+        &self,
+        id: &NodeId,
+        term: &Term,
+    ) -> Message<PeerMessage> {
+        self.message(ElectionContent::Announcement { id: id.clone(), term: term.clone() })
     }
 
-    fn message(&self, content: &ElectionContent) -> Message {
-        Message::of(Kind::Election, self.node.as_str()).with_content(content)
+    fn message(&self, content: ElectionContent) -> Message<PeerMessage> {
+        Message::new(self.node.as_str(), PeerMessage::Election(content))
     }
 
     /// The diagram's `ParseMessage`: the content of an ELECTION message. `None` if it is another one, or is malformed.
-    pub fn parse_message(msg: &Message) -> Option<ElectionContent> {
-        if msg.kind() != Kind::Election {
-            return None;
-        }
-        let content = msg.content.parse().ok()?;
+    pub fn parse_message(msg: &Message<PeerMessage>) -> Option<ElectionContent> {
+        let PeerMessage::Election(content) = msg.content.clone() else { return None };
         let counter = match &content {
             ElectionContent::Probe { counter, k, d, .. }
             | ElectionContent::Reply { counter, k, d, .. }
@@ -160,7 +174,7 @@ impl ElectionModule {
         }
     }
 
-    fn send(&self, side: Side, msg: &Message, cm: &dyn Transport) {
+    fn send(&self, side: Side, msg: &Message<PeerMessage>, cm: &dyn Transport) {
         if let Some(neighbor) = self.neighbor(side) {
             cm.send_to_node(neighbor, msg);
         }
@@ -301,7 +315,7 @@ fn neighbors(node: &NodeId, members: &[NodeId]) -> (Option<NodeId>, Option<NodeI
 }
 
 impl Election for ElectionModule {
-    fn handle_message(&mut self, msg: &Message, now: Instant, cm: &dyn Transport) {
+    fn handle_message(&mut self, msg: &Message<PeerMessage>, now: Instant, cm: &dyn Transport) {
         let Some(content) = Self::parse_message(msg) else { return };
         match content {
             ElectionContent::Probe { id, counter, k, d, toward } => {

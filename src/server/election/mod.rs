@@ -10,8 +10,9 @@
 use std::fmt::Debug;
 use std::time::{Duration, Instant};
 
-use crate::domain::{Address, Incarnation, Message, NodeId, Term};
+use crate::domain::{Address, Incarnation, NodeId, Term};
 use crate::network::Transport;
+use crate::protocol::{Message, PeerMessage};
 use crate::server::ServerState;
 
 pub mod hirschberg_sinclair;
@@ -39,7 +40,7 @@ const DOUBLINGS_MAX: u32 = 4;
 /// the term, and with it the leader.
 pub trait Election: Debug + Send {
     /// Handles a message of the election. Ignores malformed ones.
-    fn handle_message(&mut self, msg: &Message, now: Instant, cm: &dyn Transport);
+    fn handle_message(&mut self, msg: &Message<PeerMessage>, now: Instant, cm: &dyn Transport);
 
     /// Starts a campaign in a round higher than any known one.
     fn start_election(&mut self, now: Instant, cm: &dyn Transport);

@@ -1,6 +1,6 @@
 //! What an engine does with its data folder at a start.
 
-use crate::domain::Message;
+use crate::protocol::Message;
 use crate::server::core::Core;
 use crate::storage::snapshot::Contents;
 

@@ -14,7 +14,8 @@
 
 use std::borrow::Cow;
 
-use crate::domain::{Content, Index, Kind, Message, Term};
+use crate::domain::{Index, Term};
+use crate::protocol::{Message, RecordType};
 
 /// One in this many rows is complete, without reference to the row before.
 const RESTART_EVERY: usize = 32;
@@ -115,7 +116,7 @@ impl Rows {
         };
         let number = number_behind(session, &msg.message_id);
         let mut form = if number.is_some() { NUMBERED } else { 0 };
-        form |= if msg.kind() == Kind::Delete { GONE } else { 0 };
+        form |= if msg.record_type() == RecordType::Delete { GONE } else { 0 };
         let term =
             msg.term.as_ref().map_or(BLANK.term, |term| (term.counter, term.leader.as_str()));
         self.push_head(&Row { form, term, room_id: &msg.room_id, ..row });
@@ -200,9 +201,9 @@ impl Rows {
 
 /// Whether `msg` can be stored at `seq` in the compact form.
 fn fits(seq: Index, msg: &Message) -> bool {
-    let is_chat = match (msg.kind(), &msg.content) {
-        (Kind::Chat, Content::Text(_)) => true,
-        (Kind::Delete, content) => content.is_empty(),
+    let is_chat = match msg.record_type() {
+        RecordType::Chat => msg.content.is_text(),
+        RecordType::Delete => msg.content.is_empty(),
         _ => false,
     };
     let has_more = msg.origin.is_some() || msg.vector_clock.is_some() || msg.position.is_some();
@@ -291,13 +292,13 @@ impl<'a> Row<'a> {
     /// The message.
     pub(in crate::server) fn to_message(self) -> Option<Message> {
         let Some([session, id, sender_id, text]) = self.texts() else {
-            return (!self.is_bare()).then(|| Message::decode(self.body).ok())?;
+            return (!self.is_bare()).then(|| Message::read(self.body).ok())?;
         };
-        let mut msg = Message::of(Kind::Delete, sender_id).in_room(self.room_id);
+        let mut msg = Message::of(RecordType::Delete, sender_id).in_room(self.room_id);
         let is_numbered = self.form & NUMBERED != 0;
         msg.message_id = if is_numbered { [session, "-", id].concat() } else { id.into() };
         if self.form & GONE == 0 {
-            msg.set(Kind::Chat, text.into());
+            msg.content = text.into();
         }
         msg.session = Some(session.into());
         msg.seq = Some(self.seq);

@@ -3,12 +3,13 @@
 use proptest::prelude::*;
 
 use super::*;
+use crate::domain::Term;
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::Deletion;
-use crate::domain::{Content, Kind, Term};
+use crate::protocol::content::Deletion;
+use crate::protocol::{Content, RecordType};
 
 fn chat(seq: Index, session: &str, id: &str, text: &str) -> Message {
-    let mut msg = Message::of(Kind::Chat, format!("user of {session}")).with_id(id);
+    let mut msg = Message::of(RecordType::Chat, format!("user of {session}")).with_id(id);
     msg.room_id = "lobby".into();
     msg.content = text.into();
     (msg.session, msg.seq, msg.timestamp) = (Some(session.into()), Some(seq), Some(1000 + seq));
@@ -34,17 +35,17 @@ fn arbitrary() -> impl Strategy<Value = Message> {
     let more = (0..12u8, prop::option::weighted(0.9, ids), 1..1000u64);
     (id, sender, text, room, term, ms, more).prop_map(
         |(id, sender, text, room, term, ms, (kind, session, gap))| {
-            let mut msg = Message::of(Kind::Chat, sender).with_id(id).in_room(room);
+            let mut msg = Message::of(RecordType::Chat, sender).with_id(id).in_room(room);
             msg.content = text.into();
             msg.session = session.map(str::to_string);
             msg.term = term.map(|(counter, leader)| Term { counter, leader: leader.into() });
             (msg.timestamp, msg.seq) = (ms, Some(gap));
             match kind {
-                0 => msg.set(Kind::Delete, Content::Empty),
-                1 => msg.set(Kind::Noop, msg.content.clone()),
-                2 => msg.content = Content::object(&Deletion::default()),
+                0 => msg.content = Content::empty(RecordType::Delete),
+                1 => msg.content = Content::with(RecordType::Noop, &text),
+                2 => msg.content = Content::with(RecordType::Chat, &Deletion::default()),
                 3 => msg.origin = Some("n1.1-00ff".into()),
-                4 => msg.content = Content::Empty,
+                4 => msg.content = Content::empty(RecordType::Chat),
                 _ => {}
             }
             msg
@@ -142,7 +143,7 @@ fn what_is_cut_off_is_gone_and_others_take_its_place() {
 fn a_long_text_is_not_unpacked_or_copied_to_read_anything_else() {
     let mut packed = Packed::default();
     for (seq, bytes) in (1..).zip([5, 130_000, 5, BLOCK_BYTES, BLOCK_BYTES]) {
-        let mut msg = Message::of(Kind::Chat, "alice").with_id("a-1");
+        let mut msg = Message::of(RecordType::Chat, "alice").with_id("a-1");
         (msg.content, msg.session) = ("x".repeat(bytes).as_str().into(), Some("a".into()));
         packed.push(seq, &Message { seq: Some(seq), ..msg }, Some(7));
     }

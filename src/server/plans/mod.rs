@@ -8,9 +8,9 @@
 
 use crate::client::servers::{Servers, ask_everyone};
 use crate::domain::ClusterId;
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::plan::{Intent, Plan};
 use crate::error::StartError;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::plan::{Intent, Plan};
 use crate::server::chat_state::sites::directory::Class;
 
 pub(crate) mod neighbour;

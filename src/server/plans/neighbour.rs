@@ -2,14 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::de::DeserializeOwned;
-
 use super::answering;
 use crate::client::servers::Servers;
 use crate::client::status_query::{QueryError, ask};
-use crate::domain::content::settings::Report;
-use crate::domain::{ClusterId, Kind, Message};
+use crate::domain::ClusterId;
 use crate::error::StartError;
+use crate::protocol::content::settings::Report;
+use crate::protocol::{FromEvent, Request};
 use crate::server::chat_state::sites::directory::Subject;
 use crate::server::chat_state::sites::survey::Stock;
 use crate::server::replicated_log::sites::orders::{Listing, Order};
@@ -18,8 +17,8 @@ pub(crate) fn order(servers: &Servers, order: &Order) -> Result<Listing, QueryEr
     ask_site(servers, order)
 }
 
-fn ask_site<T: DeserializeOwned>(servers: &Servers, order: &Order) -> Result<T, QueryError> {
-    let request = Message::of(Kind::Site, "").with_id("site").with_content(order);
+fn ask_site<T: FromEvent>(servers: &Servers, order: &Order) -> Result<T, QueryError> {
+    let request = Request::Site(order.clone().into()).with_id("site");
     servers.ask(|address, tls| ask(address, &request, tls))
 }
 

@@ -4,12 +4,12 @@ use crate::client::Operator;
 use crate::client::servers::Servers;
 use crate::client::status_query::ask;
 use crate::domain::NodeId;
-use crate::domain::content::plan::Plan;
-use crate::domain::content::resolve::{Prefer, Resolve, Resolved, Sought};
-use crate::domain::content::{MemberContent, MemberRole, MemberStatus};
 use crate::domain::ids::Name;
 use crate::domain::plural::counted;
 use crate::error::StartError;
+use crate::protocol::content::plan::Plan;
+use crate::protocol::content::resolve::{Prefer, Resolve, Resolved, Sought};
+use crate::protocol::content::{MemberContent, MemberRole, MemberStatus};
 
 /// How many further voters may fail among these `members`.
 fn spare_voters(members: &[MemberStatus]) -> usize {

@@ -7,11 +7,11 @@ use super::neighbour::{Neighbour, order};
 use super::{own_cluster, still_answers};
 use crate::client::servers::Servers;
 use crate::domain::Index;
-use crate::domain::content::plan::Plan;
-use crate::domain::content::settings::RETENTION;
-use crate::domain::content::sites::{LinkState, Standing};
 use crate::domain::plural::counted;
 use crate::error::StartError;
+use crate::protocol::content::plan::Plan;
+use crate::protocol::content::settings::RETENTION;
+use crate::protocol::content::sites::{LinkState, Standing};
 use crate::server::chat_state::sites::directory::Class;
 use crate::server::replicated_log::sites::orders::{Listing, Order};
 

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::neighbour::{Neighbour, order, survey};
 use crate::client::servers::Servers;
-use crate::domain::content::plan::Plan;
-use crate::domain::content::settings::RETENTION;
-use crate::domain::content::sites::LinkState;
 use crate::domain::ids::Name;
 use crate::domain::plural::counted;
 use crate::error::StartError;
+use crate::protocol::content::plan::Plan;
+use crate::protocol::content::settings::RETENTION;
+use crate::protocol::content::sites::LinkState;
 use crate::server::chat_state::sites::directory::{Class, Subject};
 use crate::server::chat_state::sites::survey::Survey;
 use crate::server::replicated_log::sites::orders::Order;

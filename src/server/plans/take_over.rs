@@ -6,17 +6,18 @@ use std::collections::BTreeMap;
 
 use super::{own_cluster, still_answers};
 use crate::client::servers::Servers;
-use crate::domain::content::ancestry::Successor;
-use crate::domain::content::operation::{Original, Ownership};
-use crate::domain::content::plan::Plan;
-use crate::domain::content::settings::{PLACES, SettingsAnswer, SettingsRequest, Text};
-use crate::domain::content::{ClusterStatus, Liveness};
+use crate::domain::SecretText;
 use crate::domain::plural::counted;
 use crate::domain::{ClusterId, Index};
 use crate::error::StartError;
+use crate::protocol::content::ancestry::Successor;
+use crate::protocol::content::operation::{Original, Ownership};
+use crate::protocol::content::plan::Plan;
+use crate::protocol::content::settings::{PLACES, SettingsAnswer, SettingsRequest};
+use crate::protocol::content::{ClusterStatus, Liveness};
 
 /// New values of settings, by name.
-type Wanted = BTreeMap<String, Option<Text>>;
+type Wanted = BTreeMap<String, Option<SecretText>>;
 /// What the servers know of one backup of the other chat.
 #[derive(Default)]
 struct Listed {
@@ -78,7 +79,7 @@ pub(crate) fn inheritance(
     let backups = list_backups(original, &settings, servers, statuses)?;
     let read =
         find_original(Some(original), statuses).and_then(|it| it.seen.as_ref()?.place.clone());
-    let waiting = settings.get("backup-to").cloned().flatten().map(|Text(place)| place);
+    let waiting = settings.get("backup-to").cloned().flatten().map(|SecretText(place)| place);
     let unread = waiting.zip(read).filter(|(waiting, read)| {
         !backups.is_empty() && waiting.trim_end_matches('/') != read.trim_end_matches('/')
     });
@@ -237,7 +238,7 @@ fn parts_taken(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::operation::SeenCopies;
+    use crate::protocol::content::operation::SeenCopies;
 
     #[test]
     fn the_log_and_not_the_date_says_whether_a_backup_is_later_than_the_restore() {

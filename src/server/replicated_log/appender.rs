@@ -6,9 +6,10 @@
 //! 4. It checks that the log has space.
 //! 5. It gives the entry its timestamp.
 
-use crate::domain::content::{AccountContent, Registration};
 use crate::domain::timestamp::{is_jump, not_before};
-use crate::domain::{Index, Kind, Message, Secret};
+use crate::domain::{Index, Secret};
+use crate::protocol::content::{AccountContent, Registration};
+use crate::protocol::{Message, RecordType};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::jumps::JUMP_ID;
@@ -52,7 +53,7 @@ impl Appender<'_> {
     pub(crate) fn append_change(&mut self, change: AccountContent, step: &Step) -> Option<Index> {
         let content =
             AccountEntry { change, device: String::new(), webhook: None, restricted: false };
-        let entry = Message::of(Kind::Account, "").with_content(&content);
+        let entry = Message::entry("", &content);
         self.append_own(self.in_own_session("", entry), step)
     }
 
@@ -68,7 +69,7 @@ impl Appender<'_> {
         let token = self.storage.account(user)?.leaders_login(since)?.token();
         let login =
             Registration { since, authenticated: true, checked, token, ..Registration::default() };
-        let login = Message::of(Kind::ClientJoin, user).with_content(&login);
+        let login = Message::entry(user, &login);
         let append = |_, entry| self.append_own(self.in_own_session(user, entry), step);
         std::iter::once(login).chain(entries).try_fold(0, append)
     }
@@ -86,7 +87,7 @@ impl Appender<'_> {
                 return false;
             }
             self.begin_epoch(step);
-        } else if Some(entry.kind()) != OLDEST_SERVED.first_entry() || !self.migrate(step) {
+        } else if Some(entry.record_type()) != OLDEST_SERVED.first_entry() || !self.migrate(step) {
             return false;
         }
         step.log.takes_more() && self.log.takes_proposals()
@@ -112,7 +113,8 @@ impl Appender<'_> {
         if self.storage.applied() < self.log.last() || !step.log.takes_more() {
             return false;
         }
-        let mark = Message::of(Kind::Noop, self.log.membership.node_id.as_str()).with_id(JUMP_ID);
+        let mark =
+            Message::of(RecordType::Noop, self.log.membership.node_id.as_str()).with_id(JUMP_ID);
         let is_marked = self.stamp_and_append(mark, step).is_some();
         if is_marked {
             let minutes = latest_ms.abs_diff(clock_ms) / 60_000;
@@ -158,7 +160,9 @@ impl Appender<'_> {
     pub(crate) fn found_rules(&mut self, step: &Step) -> bool {
         let log = self.log.log();
         let is_of_consensus = |index| {
-            log.read(index).is_some_and(|entry| matches!(entry.kind(), Kind::Noop | Kind::Members))
+            log.read(index).is_some_and(|entry| {
+                matches!(entry.record_type(), RecordType::Noop | RecordType::Members)
+            })
         };
         let is_new = log.base() == 0
             && log.last() <= BLANK_ENTRIES_MAX
@@ -183,7 +187,7 @@ impl Appender<'_> {
     /// A second one of either does no harm.
     fn migrate(&mut self, step: &Step) -> bool {
         let (is_converted, is_migrated) = self.storage.now.is_converted_and_migrated();
-        let migrate = Message::of(Kind::Migrate, self.log.membership.node_id.as_str());
+        let migrate = Message::of(RecordType::Migrate, self.log.membership.node_id.as_str());
         step.log.takes_more()
             && (is_converted || self.convert(step))
             && (is_migrated || self.log.propose(migrate, step).is_some())
@@ -191,7 +195,7 @@ impl Appender<'_> {
 
     fn convert(&mut self, step: &Step) -> bool {
         let block_bytes = self.notes.block_bytes.unwrap_or(BLOCK_BYTES);
-        let entry = Message::of(Kind::Noop, self.log.membership.node_id.as_str());
+        let entry = Message::of(RecordType::Noop, self.log.membership.node_id.as_str());
         let index = self.log.propose(entry.with_id(Conversion { block_bytes }.id()), step);
         index.inspect(|index| self.notes.converted = *index).is_some()
     }

@@ -21,11 +21,12 @@ use std::time::{Duration, Instant};
 
 use super::upkeep::Upkeep;
 use super::{LogEngine, LogReplica, ReplicatedStorage};
-use crate::domain::{NodeId, RequestError};
+use crate::domain::NodeId;
 use crate::network::ConnId;
+use crate::protocol::{Refusal, Wait};
 use crate::server::chat_state::store::{Count, MessageStore};
 use crate::server::core::connections::WAIT_MAX;
-use crate::server::core::{Blocked, Core, Request};
+use crate::server::core::{Core, Incoming};
 use crate::server::step::Step;
 use crate::storage::history::{Block, BlockId, BlockStore, Done, Job, MemoryStore};
 
@@ -112,15 +113,15 @@ impl Blocks {
     }
 
     /// Makes `request` wait until blocks have been read. It is then handled again.
-    pub(super) fn wait(&mut self, request: Request) -> Blocked {
-        self.wait_on(request.conn, request.msg.message_id.clone())
+    pub(super) fn wait(&mut self, request: Incoming) -> Refusal {
+        self.wait_on(request.conn)
     }
 
     /// The same for the request `message_id` of `conn`.
-    pub(super) fn wait_on(&mut self, conn: ConnId, message_id: String) -> Blocked {
+    pub(super) fn wait_on(&mut self, conn: ConnId) -> Refusal {
         self.waiting.insert(conn);
-        let reason = "old messages cannot be read from this server's disk now".into();
-        Blocked::WaitForAnswer(RequestError::NotReady { message_id, reason }, WAIT_MAX)
+        let reason = "old messages cannot be read from this server's disk now";
+        Refusal::not_ready(reason).after(Wait::Answer(WAIT_MAX))
     }
 
     /// Says so if the next entry waits for a block that this server lacks.

@@ -5,30 +5,27 @@ use std::time::Instant;
 
 use super::commands::account::operator_session;
 use super::commands::bot_relay::Relay;
-use super::commands::handler_of;
 use super::login::validity::has_outlived_token;
-use super::pipeline::{is_forwarded, is_late};
+use super::pipeline::is_late;
 use super::queries::describe_room;
 use super::queries::directory::first_rooms;
 use super::queries::history::could_join;
-use super::upkeep::clocks::LogHeartbeat;
 use super::upkeep::old_rules::ON_TRIAL;
-use super::{LogEngine, is_used, keep_while_used, settings, sites};
-use crate::domain::content::settings::Report;
-use crate::domain::content::{
-    ClientJoin, ClusterStatus, DiskMark, ErrorContent, Hello, JoinRoom, Limit, OrderStatus,
-    Position, Presence, Release, Rule, Welcome,
-};
+use super::{LogEngine, commands, is_used, keep_while_used, settings, sites};
+use crate::domain::NodeId;
 use crate::domain::ids::{Name, partners};
-use crate::domain::message::kind::Handling;
-use crate::domain::request_checks::parse;
-use crate::domain::{Cause, Kind, NodeId, RequestError};
+use crate::protocol::content::settings::Report;
+use crate::protocol::content::{
+    ClientJoin, ClusterStatus, DiskMark, Hello, JoinRoom, Limit, OrderStatus, Position, Release,
+    Rule, Welcome,
+};
+use crate::protocol::{Cause, Code, Envelope, Message, PeerMessage, Refusal, Request};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::lifecycle::Stop;
 use crate::server::core::presence::SessionInfo;
 use crate::server::core::replays::count_of;
-use crate::server::core::{Blocked, ChatRequest, Core, Handled, PeerMessage, Request, not_ready};
+use crate::server::core::{ChatRequest, Core, FromPeer, Handled, Incoming, not_ready};
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader, Settled};
 use crate::server::replicated_log::notices;
 use crate::server::step::Step;
@@ -49,17 +46,17 @@ impl Engine for LogEngine {
         self.log.waits_for().or_else(|| self.blocks.waits_for_block()).or_else(trial)
     }
 
-    fn admit(&mut self, core: &mut Core, request: Request, join: &ClientJoin) -> Handled<bool> {
-        let Request { session, msg, step, .. } = request;
+    fn admit(&mut self, core: &mut Core, request: Incoming, join: &ClientJoin) -> Handled<bool> {
+        let Incoming { session, msg, step, .. } = request;
         if has_outlived_token(&self.storage, session, step) {
-            return Err(RequestError::SessionExpired { message_id: msg.message_id.clone() }.into());
+            return Err(Refusal::session_expired());
         }
         if let refusal @ Err(_) = sites::must_be_at_home(self, request) {
             // A server that lags may not know yet that the account has moved here.
             self.must_be_current(&request.conn.to_string(), msg)?;
             refusal?;
         }
-        self.check_login(core, Request { step: &self.clocks.corrected(step), ..request }, join)
+        self.check_login(core, Incoming { step: &self.clocks.corrected(step), ..request }, join)
     }
 
     fn welcome(&mut self, core: &Core, session: &str, join: &ClientJoin, welcome: &mut Welcome) {
@@ -75,7 +72,7 @@ impl Engine for LogEngine {
         }
     }
 
-    fn join_room(&mut self, core: &mut Core, request: Request, join: &JoinRoom) -> Handled {
+    fn join_room(&mut self, core: &mut Core, request: Incoming, join: &JoinRoom) -> Handled {
         self.enter(core, request, join)
     }
 
@@ -94,87 +91,95 @@ impl Engine for LogEngine {
         Ok(chats.len())
     }
 
-    fn request(&mut self, core: &mut Core, request: Request) -> Handled {
-        let Request { session, msg, .. } = request;
-        let only_asks = msg.rules().request == Handling::Question;
-        if !only_asks && self.count_replays(session, None) > 0 {
+    fn request(&mut self, core: &mut Core, request: Incoming) -> Handled {
+        let Incoming { session, msg, .. } = request;
+        if !msg.content.is_question() && self.count_replays(session, None) > 0 {
             let reason = "the history of a room is still being sent";
-            return Err(core.must_read_first(session, &msg.message_id, reason));
+            return Err(core.must_read_first(session, reason));
         }
         // Only an operator gets this far before the server is ready.
         if !self.storage.now.is_served()
-            && !matches!(msg.kind(), Kind::FinishUpgrade | Kind::Member)
+            && !matches!(msg.content, Request::FinishUpgrade | Request::Member(_))
         {
-            let message_id = msg.message_id.clone();
             return Err(if self.waits_for_end_of_trial(core) {
-                let refusal = RequestError::ChangeRefused {
-                    message_id,
-                    reason: ON_TRIAL.into(),
-                    later: false,
-                };
-                refusal.because(Cause::NeedsUpgrade).into()
+                let refusal = Refusal::no_change(ON_TRIAL);
+                refusal.because(Cause::NeedsUpgrade)
             } else {
-                not_ready(&message_id, "the server is starting")
+                not_ready("the server is starting")
             });
         }
 
-        match (handler_of(msg).request)(self, core, request) {
-            Err(Blocked::Refuse(_) | Blocked::RefuseBecause(..) | Blocked::RefuseAs(..))
-                if sites::answer_repeat(self, core, request) => {}
-            handled => handled?,
+        match commands::handle(self, core, request) {
+            Err(refusal) if refusal.wait.is_none() && sites::answer_repeat(self, core, request) => {
+                Ok(())
+            }
+            handled => handled,
         }
-        if msg.kind() == Kind::Typing {
-            sites::hear(self, core, (request.user, msg), request.step);
-        }
-        Ok(())
+    }
+
+    fn lack_for(&self, _: &Core, _: &str) -> Option<Refusal> {
+        None
+    }
+
+    fn decode(&self, envelope: &Envelope) -> Result<Message<PeerMessage>, Refusal> {
+        PeerMessage::of_log(envelope)
     }
 
     #[expect(clippy::too_many_lines, reason = "one table, with a row for each type")]
-    fn peer_message(&mut self, core: &mut Core, peer: PeerMessage) -> Result<bool, RequestError> {
-        let PeerMessage { from, msg, step } = peer;
+    fn peer_message(&mut self, core: &mut Core, peer: FromPeer) -> Result<bool, Refusal> {
+        use PeerMessage as P;
+        let FromPeer { from, msg, step } = peer;
         let is_late = is_late(msg, step.wall_ms);
         let step = &self.clocks.corrected(step);
-        let peer = PeerMessage { step, ..peer };
+        let peer = FromPeer { step, ..peer };
+
         let is_about_server = matches!(
-            msg.kind(),
-            Kind::Hello | Kind::Heartbeat | Kind::Error | Kind::Discovery | Kind::Settings
+            msg.content,
+            P::Hello(_) | P::Heartbeat(_) | P::Error(_) | P::Discovery(_) | P::Settings(_)
         );
-        match msg.kind() {
+        match &msg.content {
             _ if !is_about_server && core.successor().is_some() => Ok(true),
             // Another server may know that this disk is an old copy, and gets a moment to say so before this server
             // votes. Candidates repeat their requests.
-            Kind::RequestVote | Kind::Election if !core.may_elect(step) => Ok(true),
+            P::RequestVote(_) | P::BullyVote(_) if !core.may_elect(step) => Ok(true),
             // Its server has given up, or will soon.
-            Kind::Member if is_late => Ok(true),
-            Kind::Member => self.handle_member(core, peer).map(|()| true),
-            _ if is_forwarded(msg) => {
-                self.handle_forwarded(core, peer, is_late);
+            P::Member(_) if is_late => Ok(true),
+            P::Member(asked) => {
+                self.handle_member(core, peer, asked);
                 Ok(true)
             }
-            kind @ (Kind::Typing | Kind::Site) => {
-                (kind == Kind::Typing).then(|| self.show_typing(core, msg, step));
-                sites::hear(self, core, (&msg.sender_id, msg), step);
+            P::Forwarded(entry) => {
+                self.handle_forwarded(core, from, msg.carrying(entry.clone()), is_late, step);
                 Ok(true)
             }
-            Kind::Command => {
-                Relay { engine: self, core, step, bot: &msg.sender_id }.take(parse(msg)?);
+            P::Typing(typing) => {
+                let notice = msg.carrying(*typing);
+                self.show_typing(core, &notice, step);
+                sites::pass_typing_on(self, core, &notice, step);
                 Ok(true)
             }
-            Kind::Heartbeat => {
-                let beat: LogHeartbeat = parse(msg)?;
-                self.clocks.note(from, &beat, step.now);
+            P::Site(site) => {
+                sites::hear(self, core, &site.packet, step);
+                Ok(true)
+            }
+            P::Command(command) => {
+                Relay { engine: self, core, step, bot: &msg.sender_id }.take(command.clone());
+                Ok(true)
+            }
+            P::Heartbeat(beat) => {
+                self.clocks.note(from, beat, step.now);
                 if beat.has_leader {
                     self.upkeep.cut_off.hear_of_leader(core, step);
                 }
                 if let Some(report) = beat.service {
                     self.upkeep.service.note(from, report, step.now);
                 }
-                let beat = beat.heartbeat;
+
                 if let Some(synced) = beat.synced {
                     self.log.membership.disks.note_synced(from, synced, beat.kept, step.now);
                 }
                 self.log.note_end(from, beat.kept, step.now);
-                if let Some(storage) = beat.storage {
+                if let Some(storage) = beat.storage.clone() {
                     let voters = || self.log.voters();
                     let is_checked = |id: &NodeId| self.log.has_checked(id);
                     if let Some(reason) = self.copies.compare(from, storage, voters, is_checked) {
@@ -183,43 +188,44 @@ impl Engine for LogEngine {
                 }
                 Ok(false)
             }
-            Kind::Error => {
-                let error: ErrorContent = parse(msg)?;
-                if error.retryable && error.code != RequestError::ServerStopping.code() {
+            P::Error(error) => {
+                if error.retryable && error.code != Code::ServerStopping {
                     // The leader could not append a message from this server's clients: all waiting ones are forwarded
                     // again.
                     self.forwards.restart();
                 }
                 Ok(false)
             }
-            Kind::Hello => {
+            P::Hello(greeting) => {
                 self.log.check_recovered()?;
                 // A disk with fewer records than it had confirmed lacks data that others rely on.
-                let hello: Hello = parse(msg)?;
+                let hello = &greeting.hello;
                 let voters = self.log.voters();
-                let (disks, mark) = (&mut self.log.membership.disks, mark_of(&hello));
+                let (disks, mark) = (&mut self.log.membership.disks, mark_of(hello));
                 // A HELLO that was held back on its way says nothing against the start that is connected.
                 let admitted = match core.servers.get(&hello.id).and_then(|info| info.conn) {
                     Some(_) => disks.check(&hello.id, &mark),
                     None => disks.admit(&hello.id, &mark, &voters),
                 };
-                let old_copy = |reason| RequestError::OldCopy { id: hello.id.to_string(), reason };
+                let old_copy = |reason| Refusal::old_copy(&hello.id, reason);
                 admitted.map_err(old_copy).map(|()| false)
             }
-            Kind::ClientLeave => {
-                let presence: Presence = parse(msg)?;
+            P::ClientLeave(presence) => {
                 if presence.doubted {
                     core.doubt_client(&presence.session, step);
                 }
                 Ok(true)
             }
-            Kind::Sync => self.keeper().handle_transfer(core, peer).map(|()| true),
-            Kind::Settings => {
-                self.services.settings.hear(from, msg);
+            P::Transfer(transfer) => {
+                self.keeper().handle_transfer(core, from, transfer.clone(), step);
                 Ok(true)
             }
-            Kind::Discovery => Ok(false),
-            _ => self.log.handle_message(from, msg, step).map(|()| true),
+            P::Settings(values) => {
+                self.services.settings.hear(from, values.clone());
+                Ok(true)
+            }
+            P::Discovery(_) => Ok(false),
+            other => self.log.handle_message(from, other.clone(), step).map(|()| true),
         }
     }
 

@@ -21,8 +21,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use crate::domain::fast_map::{FastMap, FastSet};
-use crate::domain::{Entry, Kind, Message, NodeId, Term};
+use crate::domain::{NodeId, Term};
 use crate::network::ConnId;
+use crate::protocol::{Entry, Message, RecordType};
 use crate::server::planted;
 
 /// The least time between two forwardings of [`Urgency::Grouped`] messages.
@@ -204,7 +205,7 @@ impl ForwardQueue {
         if planted::latest_forwarded_first() {
             // Registrations stay first: otherwise messages of unknown sessions would be refused, instead of being
             // appended in the wrong order.
-            let is_chat = |msg: &Message| msg.kind() == Kind::Chat;
+            let is_chat = |msg: &Message| msg.is_chat();
             fresh.reverse();
             fresh.sort_by_key(|(number, outgoing)| {
                 let chat = is_chat(&outgoing.msg);
@@ -274,7 +275,7 @@ impl ForwardReceiver {
         let key = (from.clone(), msg.session.clone().unwrap_or_default());
         if is_dropped {
             self.stalled.insert(key.clone());
-        } else if msg.kind() == Kind::ClientJoin {
+        } else if msg.record_type() == RecordType::ClientJoin {
             self.stalled.remove(&key);
         }
         msg.arrival.is_some() && self.stalled.contains(&key)
@@ -316,7 +317,7 @@ mod tests {
     use crate::testing::start;
 
     fn outgoing(session: &str, id: &str) -> Outgoing {
-        let mut msg = Message::of(Kind::Chat, "u").with_id(id).in_room("lobby");
+        let mut msg = Message::of(RecordType::Chat, "u").with_id(id).in_room("lobby");
         msg.session = Some(session.into());
         Outgoing { conn: ConnId(1), since: start(), msg }
     }
@@ -404,7 +405,8 @@ mod tests {
         let mut forwards = ForwardQueue::default();
         let later = start() + Duration::from_secs(1);
         let change = |id, conn, since| {
-            let arrival = Some(crate::domain::content::Arrival { applied: 0, clock_ms: 0 }.into());
+            let arrival =
+                Some(crate::protocol::content::Arrival { applied: 0, clock_ms: 0 }.into());
             Outgoing {
                 conn: ConnId(conn),
                 since,
@@ -445,20 +447,20 @@ mod tests {
 
     #[test]
     fn no_change_overtakes_a_dropped_one_of_its_connection() {
-        let of = |kind: Kind, session: &str| {
-            let arrival = crate::domain::content::Arrival { applied: 0, clock_ms: 0 };
+        let of = |kind: RecordType, session: &str| {
+            let arrival = crate::protocol::content::Arrival { applied: 0, clock_ms: 0 };
             let arrival = kind.rules().is_timely.then(|| arrival.into());
             Message { session: Some(session.into()), arrival, ..Message::of(kind, "alice") }
         };
         let mut intake = ForwardReceiver::default();
-        assert!(intake.drops(&"n1".into(), &of(Kind::Edit, "s"), true));
+        assert!(intake.drops(&"n1".into(), &of(RecordType::Edit, "s"), true));
         for (from, kind, session, is_dropped) in [
-            ("n1", Kind::Edit, "s", true),
-            ("n1", Kind::Chat, "s", false),
-            ("n1", Kind::Edit, "t", false),
-            ("n2", Kind::Edit, "s", false),
-            ("n1", Kind::ClientJoin, "s", false),
-            ("n1", Kind::Edit, "s", false),
+            ("n1", RecordType::Edit, "s", true),
+            ("n1", RecordType::Chat, "s", false),
+            ("n1", RecordType::Edit, "t", false),
+            ("n2", RecordType::Edit, "s", false),
+            ("n1", RecordType::ClientJoin, "s", false),
+            ("n1", RecordType::Edit, "s", false),
         ] {
             assert_eq!(intake.drops(&from.into(), &of(kind, session), false), is_dropped);
         }

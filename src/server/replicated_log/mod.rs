@@ -30,9 +30,9 @@ use std::collections::BTreeMap;
 use std::ops::Bound::Unbounded;
 
 use crate::domain::Index;
-use crate::domain::RequestError;
 use crate::domain::ids::partners;
 use crate::network::ConnId;
+use crate::protocol::Refusal;
 use crate::server::chat_state::Effect;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::LogReplica;
@@ -159,8 +159,8 @@ fn is_used(storage: &ReplicatedStorage, core: &Core, room_id: &str) -> bool {
 
 /// Tells the clients on `conns` that this server cannot serve them now, for this `reason`.
 fn refuse_all(core: &mut Core, conns: impl IntoIterator<Item = ConnId>, reason: &str, step: &Step) {
-    let error = RequestError::NotReady { message_id: String::new(), reason: reason.into() };
+    let error = Refusal::not_ready(reason);
     for conn in conns {
-        core.refuse(conn, &error, step);
+        core.refuse(conn, "", &error, step);
     }
 }

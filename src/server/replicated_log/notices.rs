@@ -2,21 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::json;
-
 use super::commands::audit::note_visit;
 use super::queries::events::EventReaders;
 use super::queries::known_people::KnownPeople;
 use super::queries::{hints::Watching, hints::end_forbidden_watches, people::PAGE_MEMBERS};
 use super::{LogEngine, keep_while_used};
-use crate::domain::content::{Liveness, ServerStatus};
-use crate::domain::{Frame, Index, Kind, Message};
+use crate::domain::Index;
 use crate::network::{ConnId, Frames};
+use crate::protocol::content::{Liveness, OldestVersion, ServerStatus, ServersChanged};
+use crate::protocol::{Event, Message, OptIn};
 use crate::server::chat_state::messages::revisions::as_update;
 use crate::server::chat_state::store::Read;
 use crate::server::chat_state::{Overview, ReplicatedStorage};
 use crate::server::core::receiver::Receiver;
-use crate::server::core::{Core, Request};
+use crate::server::core::{Core, Incoming};
 use crate::server::step::Step;
 
 #[derive(Debug, Default)]
@@ -56,10 +55,11 @@ impl Listeners {
         if servers == self.servers && oldest == self.oldest_version {
             return;
         }
-        let content = json!({ "servers": servers, "operation": { "oldest_version": oldest } });
-        let notice = Message::of(Kind::Status, core.server_id.as_str()).with_content(&content);
+        let operation = OldestVersion { oldest_version: oldest.into() };
+        let notice = core
+            .event(Event::ServersChanged(ServersChanged { operation, servers: servers.clone() }));
         (self.servers, self.oldest_version) = (servers, oldest.into());
-        let conns = core.conns_where(|receiver| receiver.accepts(Kind::Status));
+        let conns = core.conns_where(|receiver| receiver.accepts(OptIn::Status));
         step.cm.send_batched(&conns, Frames::of_one(&notice.to_frame()));
     }
 
@@ -73,8 +73,7 @@ impl Listeners {
     ) {
         let users = storage.marks.take_changed_accounts();
         for conn in self.event_readers.take_due(storage, before, &users) {
-            let notice = Message::of(Kind::Events, core.server_id.as_str());
-            step.cm.send_to_conn(conn, &notice.to_frame());
+            step.cm.send_event(conn, core.event(Event::MoreEvents));
         }
         if !users.is_empty() {
             end_forbidden_watches(storage, core);
@@ -87,19 +86,19 @@ impl Listeners {
                 conns.extend(
                     core.conns_in(&room_id)
                         .iter()
-                        .filter(|conn| accepts(core, **conn, Kind::Presence)),
+                        .filter(|conn| accepts(core, **conn, OptIn::Presence)),
                 );
             }
         }
         if !conns.is_empty() {
-            send(core, conns, &Message::of(Kind::Rooms, core.server_id.as_str()), step);
+            send(core, conns, &core.event(Event::RoomsChanged), step);
         }
     }
 }
 
 /// Whether the client of `conn` has asked for the notices of this `kind`.
-pub(super) fn accepts(core: &Core, conn: ConnId, kind: Kind) -> bool {
-    core.is_receiver(conn, |receiver| receiver.accepts(kind))
+pub(super) fn accepts(core: &Core, conn: ConnId, notice: OptIn) -> bool {
+    core.is_receiver(conn, |receiver| receiver.accepts(notice))
 }
 
 /// Whether the client of `conn` uses rooms without joining them.
@@ -111,26 +110,30 @@ pub(super) fn is_visitor(core: &Core, conn: ConnId) -> bool {
 pub(super) fn send(
     core: &Core,
     conns: impl IntoIterator<Item = ConnId>,
-    notice: &Message,
+    notice: &Message<Event>,
     step: &Step,
 ) {
-    let kind = notice.kind();
-    let conns: Vec<_> = conns.into_iter().filter(|conn| accepts(core, *conn, kind)).collect();
+    let opt_in = notice.content.opt_in();
+    let conns: Vec<_> = conns
+        .into_iter()
+        .filter(|conn| opt_in.is_none_or(|opt_in| accepts(core, *conn, opt_in)))
+        .collect();
     if !conns.is_empty() {
         step.cm.send_to_conns(&conns, Frames::of_one(&notice.to_frame()));
     }
 }
 
-/// Tells all clients that the answer to a question of `kind` has changed.
-pub(super) fn ask_all_again(core: &Core, kind: Kind, step: &Step) {
-    let conns = core.conns_where(|receiver| receiver.accepts(kind));
-    send(core, conns, &Message::of(kind, core.server_id.as_str()), step);
+/// Sends all clients that accept it the notice that an answer has changed.
+pub(super) fn ask_all_again(core: &Core, changed: Event, step: &Step) {
+    let conns = core
+        .conns_where(|receiver| changed.opt_in().is_some_and(|opt_in| receiver.accepts(opt_in)));
+    send(core, conns, &core.event(changed), step);
 }
 
 /// An account has changed: tells the clients that have not asked for [names](KnownPeople).
 pub(super) fn ask_again_for_people(core: &Core, step: &Step) {
     let conns = core.told_of_all_people.iter().copied();
-    send(core, conns, &Message::of(Kind::People, core.server_id.as_str()), step);
+    send(core, conns, &core.event(Event::PeopleChanged(None)), step);
 }
 
 /// Sends the `frames` of a room to its `receivers`. A receiver that `batches` them gets them later, unless the room is a conversation.
@@ -160,15 +163,16 @@ pub(super) fn deliver(
 
 /// Sends `request` its `answer`, and before that the details of the messages that this has, each given by room and index. Every answer
 /// with messages leaves here, so this is where an admin's reading is recorded.
-pub(super) fn send_messages<'a>(
+pub(super) fn send_messages(
     engine: &mut LogEngine,
     core: &Core,
-    request: Request,
-    answer: &Frame,
-    messages: impl Iterator<Item = (&'a str, Index)> + Clone,
-) -> Read<()> {
-    let Request { conn, user, step, .. } = request;
-    let wanted = accepts(core, conn, Kind::Update).then(|| messages.clone());
+    request: Incoming,
+    answer: Message<Event>,
+    messages: &[(String, Index)],
+) -> Read<usize> {
+    let Incoming { conn, user, step, .. } = request;
+    let messages = messages.iter().map(|(room_id, index)| (&**room_id, *index));
+    let wanted = accepts(core, conn, OptIn::Update).then(|| messages.clone());
     let storage = &engine.storage;
     let has_context = core.is_receiver(conn, |receiver| receiver.wants_context);
     let updates = wanted.into_iter().flatten().map(|(room_id, at)| {
@@ -179,11 +183,16 @@ pub(super) fn send_messages<'a>(
         Ok(Some(as_update(&said, Overview(storage).details_in_context(user, &said)?)))
     });
     for update in updates.collect::<Read<Vec<_>>>()?.into_iter().flatten() {
-        step.cm.send_to_conn(conn, &update.to_frame());
+        step.cm.send_event(conn, update);
     }
-    step.cm.send_to_conn(conn, answer);
+    let bytes = request.send(answer);
     for room_id in messages.map(|it| it.0).collect::<BTreeSet<_>>() {
         note_visit(engine, core, (user, room_id), step);
     }
-    Ok(())
+    Ok(bytes)
+}
+
+/// The room and the index of each of `messages`, for [`send_messages`].
+pub(super) fn places_of(messages: &[Message]) -> Vec<(String, Index)> {
+    messages.iter().filter_map(|msg| Some((msg.room_id.clone(), msg.seq?))).collect()
 }

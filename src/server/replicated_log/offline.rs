@@ -8,15 +8,14 @@
 //!
 //! The last entries of a log may not be committed. They count here, as they do after `--recover`.
 
-use crate::domain::content::MembersContent;
-use crate::domain::content::ancestry::copies::CopyRank;
-use crate::domain::content::ancestry::terms::TermEnds;
-use crate::domain::{
-    ChainHead, ClusterName, Entry, Incarnation, Index, Kind, Message, NodeId, timestamp,
-};
+use crate::domain::{ChainHead, ClusterName, Incarnation, Index, NodeId, timestamp};
+use crate::protocol::content::MembersContent;
+use crate::protocol::content::ancestry::copies::CopyRank;
+use crate::protocol::content::ancestry::terms::TermEnds;
+use crate::protocol::{Change, Entry, Message, RecordType};
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::settings::Choices;
 use crate::server::chat_state::upgrade::{OLDEST_SERVED, RulesVersion};
-use crate::server::chat_state::{Change, ReplicatedStorage};
 use crate::server::consensus::founding::disks::Disks;
 use crate::server::consensus::raft::RaftNode;
 use crate::server::settings::RaftTiming;
@@ -235,9 +234,8 @@ fn check_snapshot(stored: &Stored, state: &ReplicatedStorage) -> Result<(), Stri
 
 /// The head in `record`, if that is a note of its server.
 fn signed_head(record: &Message) -> Option<ChainHead> {
-    let is_note = record.kind() == Kind::Members && record.seq.is_none();
-    match is_note.then(|| record.content.parse())? {
-        Ok(MembersContent::Disks { head, .. }) => head,
+    match record.members_note().filter(|_| record.seq.is_none())? {
+        MembersContent::Disks { head, .. } => head,
         _ => None,
     }
 }
@@ -326,7 +324,7 @@ impl OfflineLog {
             let entry = self.entries.iter_mut().find(|entry| entry.seq == Some(*seq));
             let entry = entry.ok_or_else(|| format!("it has no entry {seq}"))?;
             let (seq, term, timestamp) = (entry.seq, entry.term.clone(), entry.timestamp);
-            *entry = Message { seq, term, timestamp, ..Message::of(Kind::Noop, "") }.into();
+            *entry = Message { seq, term, timestamp, ..Message::of(RecordType::Noop, "") }.into();
         }
         Ok(self)
     }
@@ -356,11 +354,12 @@ impl OfflineLog {
         // The term, the vote and the first members stay. The notes about the disks of the old cluster do not.
         let stays = |record: &Message| {
             if record.seq.is_some() {
-                record.kind() == Kind::RequestVote
-            } else if record.kind() == Kind::Members {
-                !matches!(record.content.parse(), Ok(MembersContent::Disks { .. }))
+                record.record_type() == RecordType::RequestVote
+            } else if record.record_type() == RecordType::Members {
+                !matches!(record.members_note(), Some(MembersContent::Disks { .. }))
             } else {
-                record.kind() == Kind::RequestVote || matches!(Change::of(record), Change::Rules(_))
+                record.record_type() == RecordType::RequestVote
+                    || matches!(Change::of(record), Change::Rules(_))
             }
         };
         let entries = self.entries.iter().map(|entry| Message::clone(entry));

@@ -9,7 +9,6 @@
 //! It is the same for all commands. The leader [decodes](Change) an entry before it appends it, and each server does when it is committed.
 //! What differs is in their [handlers](super::commands::Handler).
 
-use std::borrow::Cow;
 use std::collections::VecDeque;
 
 use self::changes::arrival_of;
@@ -20,14 +19,13 @@ use super::commands::{handler_after, handler_of};
 use super::forwarding::{ForwardReceiver, Outgoing, Urgency};
 use super::notices::{accepts, deliver};
 use crate::domain::ids::partners;
-use crate::domain::message::ENVELOPE_BYTES;
-use crate::domain::message::kind::Forwarded;
-use crate::domain::{Index, Message, NodeId, RequestError};
+use crate::domain::{Index, NodeId};
 use crate::network::{ConnId, Frames};
-use crate::server::chat_state::{Change, Decoded, Effect, SESSION_IDS_MAX};
+use crate::protocol::{Change, ENVELOPE_BYTES, Entry, Event, Message, OptIn, PeerMessage, Refusal};
+use crate::server::chat_state::{Effect, SESSION_IDS_MAX};
 use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES};
 use crate::server::core::receiver::Receiver;
-use crate::server::core::{Core, Handled, PeerMessage, Request, not_ready};
+use crate::server::core::{Core, Handled, Incoming, not_ready};
 use crate::server::step::Step;
 
 mod answers;
@@ -50,12 +48,12 @@ pub(super) struct Pipeline {
     /// Entries up to here were acknowledged before they were committed (`--ack leader`).
     acked_early: Index,
     /// The committed entries that are not applied yet, because the first one waits for a block of the history.
-    unapplied: VecDeque<Decoded>,
+    unapplied: VecDeque<Entry>,
 }
 
 /// An entry that has just been applied.
 pub(super) struct Committed<'a> {
-    pub(super) entry: &'a Decoded,
+    pub(super) entry: &'a Entry,
     /// Its effect.
     pub(super) applied: Effect,
     /// Whether a client here waits for it.
@@ -66,7 +64,7 @@ pub(super) struct Committed<'a> {
 
 impl Committed<'_> {
     /// For an entry that stands for another `entry`, with the effect `applied`.
-    pub(super) fn as_if<'b>(&'b mut self, entry: &'b Decoded, applied: Effect) -> Committed<'b> {
+    pub(super) fn as_if<'b>(&'b mut self, entry: &'b Entry, applied: Effect) -> Committed<'b> {
         Committed { entry, applied, is_awaited: false, step: self.step, unsent: self.unsent }
     }
 
@@ -84,7 +82,7 @@ impl Committed<'_> {
         let Unsent { receivers, frames, .. } = &mut *self.unsent;
         let receivers = receivers.get_or_insert_with(|| {
             let room_id = &self.entry.room_id;
-            let is_next = |it: &&Decoded| it.room_id == *room_id && it.rules().in_history;
+            let is_next = |it: &&Entry| it.room_id == *room_id && it.rules().in_history;
             let count = 1 + engine.pipeline.unapplied.iter().take_while(is_next).count();
             *frames = Frames::with_capacity(count, ENVELOPE_BYTES);
             if partners(room_id).is_none() {
@@ -100,7 +98,7 @@ impl Committed<'_> {
         &mut self,
         engine: &LogEngine,
         core: &mut Core,
-        updates: impl IntoIterator<Item = Message>,
+        updates: impl IntoIterator<Item = Message<Event>>,
     ) {
         for update in updates {
             let Some(earlier) = self.frames_for_room(engine, core).map(std::mem::take) else {
@@ -112,7 +110,7 @@ impl Committed<'_> {
                 let room = (room_id, receivers.clone());
                 deliver(storage, core, room, (earlier, Receiver::batches_updates), step);
             }
-            receivers.retain(|conn| accepts(core, *conn, update.kind()));
+            receivers.retain(|conn| accepts(core, *conn, OptIn::Update));
             let frames = Frames::of_one(&update.to_frame());
             deliver(storage, core, (room_id, receivers), (frames, Receiver::batches_updates), step);
         }
@@ -155,32 +153,32 @@ impl LogEngine {
     pub(super) fn submit(
         &mut self,
         core: &mut Core,
-        request: Request,
+        request: Incoming,
         entry: Message,
         bytes: usize,
     ) -> Handled {
-        let Request { conn, session, step, .. } = request;
-        core.may_write(session, &entry.message_id, step)?;
-        self.may_forward(session, &entry.message_id)?;
+        let Incoming { conn, session, step, .. } = request;
+        core.may_write(session, step)?;
+        self.may_forward(session)?;
         self.forward_request(core, conn, session, entry, step);
         core.note_written(session, 1, bytes, step);
         Ok(())
     }
 
     /// Checks that there is a leader to forward to, and that `session` [may](Self::may_queue) forward more.
-    pub(super) fn may_forward(&self, session: &str, message_id: &str) -> Handled {
+    pub(super) fn may_forward(&self, session: &str) -> Handled {
         if self.log.leader().is_none() {
-            return Err(not_ready(message_id, "the request cannot be committed now"));
+            return Err(not_ready("the request cannot be committed now"));
         }
-        self.may_queue(session, message_id)
+        self.may_queue(session)
     }
 
     /// Checks that `session` has not too many messages that wait for the leader or for their acknowledgement.
-    pub(super) fn may_queue(&self, session: &str, message_id: &str) -> Handled {
+    pub(super) fn may_queue(&self, session: &str) -> Handled {
         let (count, bytes) = self.forwards.waiting_of(session);
         let count = count + self.feeds.count_answers(session);
         if bytes + count * WAITING_MESSAGE_BYTES >= WAITING_BYTES_MAX {
-            return Err(not_ready(message_id, "too many messages wait for their acknowledgement"));
+            return Err(not_ready("too many messages wait for their acknowledgement"));
         }
         Ok(())
     }
@@ -225,10 +223,8 @@ impl LogEngine {
         for mut msg in messages {
             if leader != *me {
                 self.set_arrival_time(&mut msg, &leader, step);
-                step.cm.send_to_node(&leader, &msg);
-            } else if self.pipeline.intake.takes(me, &msg)
-                && !self.append(me, Cow::Owned(msg), step)
-            {
+                step.cm.send_to_node(&leader, &msg.map(PeerMessage::Forwarded));
+            } else if self.pipeline.intake.takes(me, &msg) && !self.append(me, msg, step) {
                 self.forwards.restart();
                 break;
             }
@@ -236,20 +232,27 @@ impl LogEngine {
     }
 
     /// Leader: handles an entry that `from` has forwarded. Drops it if it [`is_late`].
-    pub(super) fn handle_forwarded(&mut self, core: &Core, peer: PeerMessage, is_late: bool) {
-        let PeerMessage { from, msg, step } = peer;
-        if self.pipeline.intake.takes(from, msg)
-            && !self.pipeline.intake.drops(from, msg, is_late)
-            && !self.append(from, Cow::Borrowed(msg), step)
+    pub(super) fn handle_forwarded(
+        &mut self,
+        core: &Core,
+        from: &NodeId,
+        entry: Message,
+        is_late: bool,
+        step: &Step,
+    ) {
+        let message_id = entry.message_id.clone();
+        if self.pipeline.intake.takes(from, &entry)
+            && !self.pipeline.intake.drops(from, &entry, is_late)
+            && !self.append(from, entry, step)
         {
-            let reason = "the leader cannot take more now".to_string();
-            let error = RequestError::NotReady { message_id: msg.message_id.clone(), reason };
-            step.cm.send_to_node(from, &error.to_message(core.server_id.as_str()));
+            let refusal = Refusal::not_ready("the leader cannot take more now");
+            step.cm
+                .send_to_node(from, &core.to_peer(PeerMessage::Error(refusal)).with_id(message_id));
         }
     }
 
     /// Leader: appends `msg`, which `from` has forwarded, unless it is a copy. Returns false if the log cannot take it now.
-    fn append(&mut self, from: &NodeId, mut msg: Cow<Message>, step: &Step) -> bool {
+    fn append(&mut self, from: &NodeId, mut msg: Message, step: &Step) -> bool {
         let is_unknown = self.pipeline.recent.has_forgotten(&msg);
         if self.pipeline.intake.drops(from, &msg, is_unknown)
             || self.pipeline.is_superseded(&self.storage, &self.log, &msg)
@@ -268,7 +271,7 @@ impl LogEngine {
             return true;
         }
         self.appender().revoke_given_tokens(&msg.sender_id, &change, step);
-        let mut entry = msg.into_owned();
+        let mut entry = msg;
         (entry.seq, entry.term, entry.position, entry.arrival) = (None, None, None, None);
         self.appender().stamp_and_append(entry, step).is_some()
     }
@@ -285,8 +288,7 @@ impl LogEngine {
         let (before, mut unsent) = (self.storage.applied(), Unsent::default());
         self.pipeline.unapplied.retain(|entry| entry.seq > Some(before));
         if self.pipeline.unapplied.is_empty() {
-            self.pipeline.unapplied =
-                self.log.take_committed().into_iter().map(Decoded::from).collect();
+            self.pipeline.unapplied = self.log.take_committed().into();
         }
         while let Some(entry) = self.next_prepared() {
             let _applying = Applying(entry.seq.unwrap_or_default());
@@ -305,7 +307,7 @@ impl LogEngine {
     }
 
     /// The next committed entry, unless it needs a block that is not in memory.
-    fn next_prepared(&mut self) -> Option<Decoded> {
+    fn next_prepared(&mut self) -> Option<Entry> {
         let missed =
             self.pipeline.unapplied.front().and_then(|next| self.storage.prepare(next).err());
         self.blocks.awaited = missed.map(|miss| miss.0);
@@ -324,17 +326,13 @@ impl LogEngine {
                 && self.storage.session(session).is_some()
                 && let Some(Outgoing { conn, .. }) = self.forwards.done(session, message_id)
             {
-                self.acknowledge(
-                    core,
-                    &Answer { conn, entry: entry.into(), applied: Effect::Stored },
-                    step,
-                );
+                self.acknowledge(core, &Answer { conn, entry, applied: Effect::Stored }, step);
             }
         }
     }
 
     /// Applies a committed entry. Entries of a room's history leave their frames and answers in `unsent`.
-    fn apply(&mut self, core: &mut Core, entry: &Decoded, unsent: &mut Unsent, step: &Step) {
+    fn apply(&mut self, core: &mut Core, entry: &Entry, unsent: &mut Unsent, step: &Step) {
         let (handler, in_history) = (handler_of(entry), entry.rules().in_history);
         if !in_history || unsent.room_id != entry.room_id {
             self.send_applied(core, unsent, step);
@@ -375,10 +373,4 @@ impl LogEngine {
         }
         answers.into_iter().for_each(|answer| self.answer(core, answer, step));
     }
-}
-
-/// Whether a message between servers is an entry that was forwarded to the leader.
-pub(super) fn is_forwarded(msg: &Message) -> bool {
-    // Questions about sessions between servers have no number.
-    msg.session.is_some() && msg.seq.is_some() && msg.rules().forwarded != Forwarded::Never
 }

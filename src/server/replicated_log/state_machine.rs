@@ -1,10 +1,10 @@
 //! The chat as the state machine of the log: what [consensus](crate::server::consensus) has to ask about entries.
 
-use crate::domain::content::TermStart;
 use crate::domain::ids::partners;
-use crate::domain::message::kind::EFFORT_MAX;
 use crate::domain::timestamp::is_jump;
-use crate::domain::{Entry, Incarnation, Index, Kind, Message, NodeId};
+use crate::domain::{Incarnation, Index, NodeId};
+use crate::protocol::content::TermStart;
+use crate::protocol::{EFFORT_MAX, Entry, Message, RecordType};
 use crate::server::chat_state::{KEEPS_APART, ReplicatedStorage};
 use crate::server::consensus::raft::{RaftNode, RaftTiming};
 use crate::server::consensus::{EntryLog, StateMachine};
@@ -20,7 +20,7 @@ pub(super) const CHAT: StateMachine = StateMachine {
 
 /// The first entry of the term of `leader`: a no-op for the chat, which also converts old names.
 pub(in crate::server) fn first_of_term(leader: &NodeId, log: &EntryLog, wall_ms: u64) -> Message {
-    let noop = Message::of(Kind::Noop, leader.as_str()).with_id(KEEPS_APART);
+    let noop = Message::of(RecordType::Noop, leader.as_str()).with_id(KEEPS_APART);
     // The first log time of a cluster is its first leader's. Only the appender may let the log time jump, because it marks that.
     let is_near =
         last_timestamp(log, log.base()).map_or(log.base() == 0, |ms| !is_jump(ms, wall_ms));
@@ -44,7 +44,7 @@ fn count_for_step(entries: &[Entry]) -> usize {
 
 /// The sender of a message, unless it is private.
 fn public_author(entry: &Message) -> Option<String> {
-    let in_room = entry.kind() == Kind::Chat && partners(&entry.room_id).is_none();
+    let in_room = entry.is_chat() && partners(&entry.room_id).is_none();
     in_room.then(|| entry.sender_id.clone())
 }
 
@@ -73,9 +73,9 @@ mod tests {
 
     #[test]
     fn few_entries_that_notify_many_are_applied_in_one_step() {
-        use Kind::{Away, Chat, Delete, JoinRoom, Rename};
-        let entry = |message_type| Entry::from(Message::of(message_type, "alice"));
-        let count = |types: &[Kind]| {
+        use RecordType::{Away, Chat, Delete, JoinRoom, Rename};
+        let entry = |record_type| Entry::from(Message::of(record_type, "alice"));
+        let count = |types: &[RecordType]| {
             count_for_step(&types.repeat(500).into_iter().map(entry).collect::<Vec<_>>())
         };
         for heavy in [Away, Delete, Rename] {

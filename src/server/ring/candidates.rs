@@ -22,41 +22,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use serde::{Deserialize, Serialize};
-
 use crate::domain::NodeId;
-use crate::domain::content::Heartbeat;
+pub(crate) use crate::protocol::peer::contents::Links;
 use crate::server::core::Core;
-
-/// What a server reports about its links.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Links {
-    /// The servers that it has heard within the last timeout.
-    hears: BTreeSet<NodeId>,
-    /// The servers that are dead for it, although others hear them.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    misses: BTreeSet<NodeId>,
-}
-
-/// HEARTBEAT between servers of the design `ring`.
-#[derive(Debug, Serialize)]
-pub(crate) struct RingHeartbeat {
-    #[serde(flatten)]
-    pub(crate) heartbeat: Heartbeat,
-    pub(crate) links: Links,
-}
-
-/// The part of a [`RingHeartbeat`] that [`Heartbeat`] does not have.
-#[derive(Debug, Deserialize)]
-pub(crate) struct LinkReport {
-    links: Links,
-}
 
 /// Finds the candidates from the reports of the live servers.
 #[derive(Debug, Default)]
 pub(crate) struct Candidates {
     /// The last report of each live server.
-    reports: BTreeMap<NodeId, LinkReport>,
+    reports: BTreeMap<NodeId, Links>,
     /// The servers that are dead here although others hear them, and since when.
     unheard: BTreeMap<NodeId, Instant>,
     /// Those of `unheard` whose link is cut.
@@ -85,7 +59,7 @@ impl Candidates {
     }
 
     /// Notes the report in a heartbeat of `from`.
-    pub(crate) fn note(&mut self, from: &NodeId, report: LinkReport) {
+    pub(crate) fn note(&mut self, from: &NodeId, report: Links) {
         self.reports.insert(from.clone(), report);
     }
 
@@ -107,7 +81,7 @@ impl Candidates {
         self.find_cut_links(core, &live, now);
 
         let mut ids = live;
-        let reported = self.reports.iter().map(|(id, it)| (id, &it.links.misses));
+        let reported = self.reports.iter().map(|(id, it)| (id, &it.misses));
         for (id, misses) in reported.chain([(&core.server_id, &self.misses)]) {
             // One report names both ends of a cut link.
             if !misses.is_empty() {
@@ -127,7 +101,7 @@ impl Candidates {
     /// servers notice a crash or a start one after the other.
     fn find_cut_links(&mut self, core: &Core, live: &BTreeSet<NodeId>, now: Instant) {
         let fresh = self.reports.iter().filter(|(id, _)| hears(core, id, now));
-        let heard = fresh.flat_map(|(_, it)| &it.links.hears);
+        let heard = fresh.flat_map(|(_, it)| &it.hears);
         let since = |id: &NodeId| (id.clone(), self.unheard.get(id).copied().unwrap_or(now));
         self.unheard = heard.filter(|id| !live.contains(*id)).map(since).collect();
         let timeout = core.config.timing.detector.server_timeout;

@@ -16,13 +16,15 @@ use super::Ring;
 use super::multicast::Delivery;
 use super::replication::{PendingAck, Settled};
 use super::rooms::{count_shown, is_hidden};
-use crate::domain::stamped_chat::{push_delivered, push_json, push_text};
 use crate::domain::timestamp::not_before;
-use crate::domain::{Chat, Kind, NodeId, Room, VectorClock};
+use crate::domain::{NodeId, VectorClock};
 use crate::network::{ConnId, Frames};
+use crate::protocol::stamped_chat::{push_delivered, push_json, push_text};
+use crate::protocol::{Chat, Message};
 use crate::server::core::clients::{WAITING_BYTES_MAX, WAITING_MESSAGE_BYTES};
 use crate::server::core::limits::REQUEST_WORK;
-use crate::server::core::{ChatRequest, Core, PeerMessage};
+use crate::server::core::room::Room;
+use crate::server::core::{ChatRequest, Core};
 use crate::server::planted;
 use crate::server::step::Step;
 
@@ -76,8 +78,13 @@ impl Ring {
     }
 
     /// Handles a CHAT that another server stamped.
-    pub(crate) fn handle_peer_chat(&mut self, core: &mut Core, peer: PeerMessage) {
-        let PeerMessage { from, msg, step } = peer;
+    pub(crate) fn handle_peer_chat(
+        &mut self,
+        core: &mut Core,
+        from: &NodeId,
+        msg: &Message,
+        step: &Step,
+    ) {
         let Some(stamp) = &msg.vector_clock else { return };
         self.copy_of(core, &msg.room_id);
         if self.lacks_room_for(&msg.room_id, step) {
@@ -203,7 +210,7 @@ impl Ring {
             let position = shown.map(|shown| with_gap(shown, client.gaps.get(room_id)));
             // All ACKs of this client share these fields.
             let (sender_id, position) = (core.server_id.as_str(), position.as_deref());
-            let ack = Acknowledged { message_type: Kind::Ack, sender_id, room_id, position };
+            let ack = Acknowledged { message_type: "ACK", sender_id, room_id, position };
             let mut frames = Frames::with_capacity(acks.len(), FRAME_BYTES);
             let mut rest = Vec::new();
             push_json(&ack, &mut rest);
@@ -250,11 +257,11 @@ fn with_gap<'a>(position: &'a VectorClock, gap: Option<&VectorClock>) -> Cow<'a,
     position
 }
 
-/// The fields of an ACK other than the id of the CHAT. They are those of [`Message`](crate::domain::Message).
+/// The fields of an ACK other than the id of the CHAT. They are those of [`Message`](crate::protocol::Message).
 #[derive(Serialize)]
 struct Acknowledged<'a> {
     #[serde(rename = "type")]
-    message_type: Kind,
+    message_type: &'static str,
     sender_id: &'a str,
     room_id: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]

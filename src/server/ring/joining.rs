@@ -1,12 +1,13 @@
 //! JOIN_ROOM in the design `ring`. First the copy here catches up with another replica, and with what the client has
 //! already seen.
 
-use crate::domain::content::{JoinRoom, Joined, Position};
-use crate::domain::request_checks::invalid;
-use crate::domain::{Kind, NodeId, RequestError, VectorClock};
+use crate::domain::{NodeId, VectorClock};
+use crate::protocol::content::{JoinRoom, Joined, Position};
+use crate::protocol::peer::contents::Passage;
+use crate::protocol::{Event, Refusal, Wait};
 use crate::server::core::clients::HISTORY_DEFAULT;
 use crate::server::core::neighbours::ServerInfo;
-use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
+use crate::server::core::{Core, Handled, Incoming, not_ready};
 use crate::server::ring::Ring;
 
 /// Upper limit for the incarnations in a client's gap. Each message to that client carries all of them.
@@ -20,25 +21,23 @@ impl Ring {
     pub(crate) fn join_causal_room(
         &mut self,
         core: &mut Core,
-        request: Request,
+        request: Incoming,
         join: &JoinRoom,
     ) -> Handled {
-        let Request { conn, session, msg, step, .. } = request;
+        let Incoming { conn, session, msg, step, .. } = request;
         let room_id = &msg.room_id;
         self.room_must_be_here(core, request)?;
         if self.is_replaying(session, room_id) {
-            return Err(core.must_read_room(session, &msg.message_id));
+            return Err(core.must_read_room(session));
         }
         let after = match &join.after {
             None => None,
             // Entries with the count 0 say nothing, and would be merged again for each message.
             Some(Position::Clock(clock)) => Some(&clock.beyond(&VectorClock::new())),
             Some(Position::Sequence(_)) => {
-                return Err(invalid(
-                    msg,
+                return Err(Refusal::invalid(
                     "content.after is a position from a cluster with another design",
-                )
-                .into());
+                ));
             }
         };
         let gap = self.gap_to(core, request, after, join.accept_gap)?;
@@ -59,16 +58,17 @@ impl Ring {
         }
         let past = self.start_replay(core, session, room_id, limit, after);
         let joined = Joined {
+            read_up_to: None,
             history: u32::try_from(past).unwrap_or(u32::MAX),
             members: u32::try_from(core.presence.count_in(room_id)).unwrap_or(u32::MAX),
             gap: gap.map(Position::Clock),
             ..Joined::default()
         };
-        let mut ack = core.ack(msg).in_room(room_id).with_content(&joined);
+        let mut ack = request.answer(core, Event::Joined(joined.into())).in_room(room_id);
         ack.position = self.position_of(session, room_id).map(Position::Clock);
-        request.send(&ack);
+        request.send(ack);
         if newly {
-            core.announce(Kind::JoinRoom, session, room_id, step);
+            core.announce(Passage::JoinRoom, session, room_id, step);
         }
         if entered {
             core.tell_entered(request.user, session, room_id, step);
@@ -79,8 +79,8 @@ impl Ring {
     }
 
     /// Waits until `msg.room_id` has a live host and this copy has caught up with another replica.
-    fn room_must_be_here(&mut self, core: &mut Core, request: Request) -> Handled {
-        let Request { msg, step, .. } = request;
+    fn room_must_be_here(&mut self, core: &mut Core, request: Incoming) -> Handled {
+        let Incoming { msg, step, .. } = request;
         let room_id = &msg.room_id;
         let host = self.metadata_store.host(room_id).cloned();
         let hosted = host.as_ref().is_some_and(|host| {
@@ -89,7 +89,7 @@ impl Ring {
         if !hosted {
             self.request_room(core, room_id, step);
             if self.metadata_store.host(room_id).is_none() {
-                return Err(not_ready(&msg.message_id, "the room has no host yet"));
+                return Err(not_ready("the room has no host yet"));
             }
         }
         if self.wanted_rooms.insert(room_id.clone(), step.now).is_none() {
@@ -108,7 +108,7 @@ impl Ring {
         for node_id in others {
             self.ask_for_missing(core, &node_id, room_id, step);
         }
-        Err(not_ready(&msg.message_id, "this server does not have the room's messages yet"))
+        Err(not_ready("this server does not have the room's messages yet"))
     }
 
     /// Waits until this server can show everything that the client has seen. With `accept_gap` it does not wait, and
@@ -116,11 +116,11 @@ impl Ring {
     fn gap_to(
         &mut self,
         core: &mut Core,
-        request: Request,
+        request: Incoming,
         after: Option<&VectorClock>,
         accept_gap: bool,
     ) -> Handled<Option<VectorClock>> {
-        let Request { session, msg, step, .. } = request;
+        let Incoming { session, msg, step, .. } = request;
         let Some(after) = after else { return Ok(None) };
         let live = core.live_others();
         let replication = self.causal_multicast_handler.replication(&msg.room_id);
@@ -138,14 +138,13 @@ impl Ring {
             let count = all.timestamps.len();
             if count > GAP_MAX {
                 let reason = format!("content.after has {count} unknown servers");
-                return Err(invalid(msg, &reason).into());
+                return Err(Refusal::invalid(reason));
             }
             return Ok(Some(missing));
         }
         for node_id in live {
             self.ask_for_missing(core, &node_id, &msg.room_id, step);
         }
-        let message_id = msg.message_id.clone();
-        Err(Blocked::Wait(RequestError::Behind { message_id, missing: missing.to_string() }))
+        Err(Refusal::behind(missing).after(Wait::Change))
     }
 }

@@ -8,8 +8,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::domain::content::Heartbeat;
-use crate::domain::{Message, NodeId};
+use crate::domain::NodeId;
+use crate::protocol::content::Heartbeat;
+use crate::protocol::{Message, PeerMessage};
 use crate::server::core::Core;
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::ring::Ring;
@@ -142,7 +143,12 @@ impl Ring {
     }
 
     /// Handles a METADATA_UPDATE from another server.
-    pub(crate) fn handle_metadata(&mut self, core: &mut Core, msg: &Message, step: &Step) {
+    pub(crate) fn handle_metadata(
+        &mut self,
+        core: &mut Core,
+        msg: &Message<PeerMessage>,
+        step: &Step,
+    ) {
         self.change_hosts(core, step, |store, view| store.handle_message(msg, view, step.cm));
     }
 

@@ -12,10 +12,13 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::domain::ids::{Name, renewed};
-use crate::domain::{History, Message, NodeId};
+use crate::domain::NodeId;
+use crate::domain::ids::Name;
+use crate::protocol::Message;
+use crate::protocol::old_names::renewed;
 use crate::server::core::Core;
 use crate::server::core::lifecycle::Stop;
+use crate::server::core::room::History;
 use crate::server::ring::Ring;
 use crate::server::step::Step;
 use crate::storage::LogIndex;

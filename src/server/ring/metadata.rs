@@ -25,10 +25,12 @@ use std::fmt;
 
 use indexmap::IndexMap;
 
-use crate::domain::content::{MetadataContent, MetadataVersion};
 use crate::domain::ids::Name;
-use crate::domain::{Kind, Message, NodeId, Room, Term};
+use crate::domain::{NodeId, Term};
 use crate::network::Transport;
+use crate::protocol::content::{MetadataContent, MetadataVersion};
+use crate::protocol::{Message, PeerMessage};
+use crate::server::core::room::Room;
 
 /// The state of the rest of the server at the time of a call.
 #[derive(Clone, Copy, Debug)]
@@ -154,7 +156,7 @@ impl MetadataStore {
         leading.awaiting = view.live.iter().filter(|id| **id != self.node).cloned().collect();
         if !leading.awaiting.is_empty() {
             let collect = MetadataContent::Collect { term: leading.term.clone() };
-            cm.broadcast_to_all(&self.message(&collect));
+            cm.broadcast_to_all(&self.message(collect));
         }
         self.settle(view, cm)
     }
@@ -181,7 +183,7 @@ impl MetadataStore {
             return host.map_or_else(Vec::new, |host| self.update_metadata(room_id, &host, cm));
         }
         let request = MetadataContent::Request { room_id: room_id.into() };
-        cm.send_to_node(leader, &self.message(&request));
+        cm.send_to_node(leader, &self.message(request));
         Vec::new()
     }
 
@@ -203,20 +205,24 @@ impl MetadataStore {
             room_locations: self.room_locations.clone(),
             version: self.version.clone(),
         };
-        cm.send_to_node(leader, &self.message(&report));
+        cm.send_to_node(leader, &self.message(report));
     }
 
-    /// Handles a METADATA_UPDATE from another server. Ignores malformed content.
-    pub fn handle_message(&mut self, msg: &Message, view: View, cm: &dyn Transport) -> Vec<String> {
+    /// Handles a METADATA_UPDATE from another server.
+    pub fn handle_message(
+        &mut self,
+        msg: &Message<PeerMessage>,
+        view: View,
+        cm: &dyn Transport,
+    ) -> Vec<String> {
         let Ok(from) = msg.sender_id.parse::<NodeId>() else { return Vec::new() };
-        if msg.kind() != Kind::MetadataUpdate || from == self.node {
+        let PeerMessage::MetadataUpdate(content) = &msg.content else { return Vec::new() };
+        if from == self.node {
             return Vec::new();
         }
-        match msg.content.parse() {
-            Ok(MetadataContent::Request { room_id }) => {
-                self.handle_request(&room_id, &from, view, cm)
-            }
-            Ok(MetadataContent::Collect { term }) => {
+        match content.clone() {
+            MetadataContent::Request { room_id } => self.handle_request(&room_id, &from, view, cm),
+            MetadataContent::Collect { term } => {
                 // Do not report to a replaced leader that has not noticed yet: it would reassign rooms.
                 let led = self.leading.as_ref().map(|leading| &leading.term);
                 if Some(&term) >= view.term && Some(&term) > led {
@@ -225,13 +231,12 @@ impl MetadataStore {
                 }
                 Vec::new()
             }
-            Ok(MetadataContent::Report { held, room_locations, version }) => {
+            MetadataContent::Report { held, room_locations, version } => {
                 self.handle_report(&from, (held, room_locations, version), view, cm)
             }
-            Ok(MetadataContent::Update { version, base, room_locations }) => {
+            MetadataContent::Update { version, base, room_locations } => {
                 self.handle_update(&from, (version, base, room_locations), view, cm)
             }
-            Err(_) => Vec::new(),
         }
     }
 
@@ -248,7 +253,7 @@ impl MetadataStore {
         if self.live_host(room_id, view).is_some() {
             // The sender missed an Update. Collect and merge its map before replacing it.
             let collect = MetadataContent::Collect { term: leading.term.clone() };
-            cm.send_to_node(from, &self.message(&collect));
+            cm.send_to_node(from, &self.message(collect));
             return Vec::new();
         }
         let host = self.find_host(room_id, view);
@@ -413,7 +418,7 @@ impl MetadataStore {
         if let Some(reporter) = reporter {
             self.send_whole(reporter, cm);
         }
-        cm.broadcast_to_all(&self.message(&update));
+        cm.broadcast_to_all(&self.message(update));
         changed
     }
 
@@ -421,11 +426,11 @@ impl MetadataStore {
         let Some(version) = self.version.clone() else { return };
         let room_locations = self.room_locations.clone();
         let update = MetadataContent::Update { version, base: None, room_locations };
-        cm.send_to_node(to, &self.message(&update));
+        cm.send_to_node(to, &self.message(update));
     }
 
-    fn message(&self, content: &MetadataContent) -> Message {
-        Message::of(Kind::MetadataUpdate, self.node.as_str()).with_content(content)
+    fn message(&self, content: MetadataContent) -> Message<PeerMessage> {
+        Message::new(self.node.as_str(), PeerMessage::MetadataUpdate(content))
     }
 }
 

@@ -13,15 +13,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
 use std::time::Instant;
 
-use crate::domain::content::{ClusterIds, ClusterStatus, Held, JoinRoom, SyncContent};
-use crate::domain::history::INDEX_BYTES;
 use crate::domain::ids::partners;
-use crate::domain::request_checks::parse;
-use crate::domain::{Kind, NodeId, RequestError, Room, Term, VectorClock};
+use crate::domain::{NodeId, Term, VectorClock};
+use crate::protocol::content::{ClusterStatus, Heartbeat, JoinRoom, SyncContent};
+use crate::protocol::{Envelope, Message, PeerMessage, Refusal};
 use crate::server::core::replays::{ReplayKey, RoundRobin, count_of};
-use crate::server::core::{ChatRequest, Core, Handled, PeerMessage, Request};
+use crate::server::core::room::Room;
+use crate::server::core::room::history::INDEX_BYTES;
+use crate::server::core::{ChatRequest, Core, FromPeer, Handled, Incoming};
 use crate::server::engine::{CoreEvent, Engine, Leadership, Reader, Settled};
-use crate::server::ring::candidates::{Candidates, RingHeartbeat};
+use crate::server::ring::candidates::Candidates;
 use crate::server::ring::log_reads::LogReads;
 use crate::server::ring::metadata::MetadataStore;
 use crate::server::ring::multicast::CausalMulticastHandler;
@@ -126,7 +127,7 @@ impl Engine for Ring {
         Leadership { leader: election.leader(), term: election.term(), state: election.state() }
     }
 
-    fn join_room(&mut self, core: &mut Core, request: Request, join: &JoinRoom) -> Handled {
+    fn join_room(&mut self, core: &mut Core, request: Incoming, join: &JoinRoom) -> Handled {
         self.join_causal_room(core, request, join)
     }
 
@@ -136,20 +137,26 @@ impl Engine for Ring {
 
     fn publish(&mut self, core: &mut Core, sent: ChatRequest) -> Handled<usize> {
         if partners(sent.chats[0].room_id).is_some() {
-            return Err(core.unsupported(&sent.chats[0].to_message(), "private messages").into());
+            return Err(core.unsupported("private messages"));
         }
         Ok(self.stamp_chats(core, sent))
     }
 
-    fn peer_message(&mut self, core: &mut Core, peer: PeerMessage) -> Result<bool, RequestError> {
-        let PeerMessage { from, msg, step } = peer;
-        match msg.kind() {
+    fn decode(&self, envelope: &Envelope) -> Result<Message<PeerMessage>, Refusal> {
+        PeerMessage::of_ring(envelope)
+    }
+
+    fn peer_message(&mut self, core: &mut Core, peer: FromPeer) -> Result<bool, Refusal> {
+        let FromPeer { from, msg, step } = peer;
+        match &msg.content {
             // Only the leader changes the map, and no server forwards an update.
-            Kind::MetadataUpdate if msg.sender_id != from.as_str() => {}
-            Kind::MetadataUpdate if self.candidates.is_on_its_own() => {}
-            Kind::MetadataUpdate => self.handle_metadata(core, msg, step),
-            Kind::Chat => self.handle_peer_chat(core, peer),
-            Kind::Sync => match parse(msg)? {
+            PeerMessage::MetadataUpdate(_) if msg.sender_id != from.as_str() => {}
+            PeerMessage::MetadataUpdate(_) if self.candidates.is_on_its_own() => {}
+            PeerMessage::MetadataUpdate(_) => self.handle_metadata(core, msg, step),
+            PeerMessage::Chat(post) => {
+                self.handle_peer_chat(core, from, &msg.carrying(post.clone().into()), step);
+            }
+            PeerMessage::Sync(content) => match content.clone() {
                 SyncContent::Presence { after, sessions, more } => {
                     core.handle_presence_snapshot(from, &after, sessions, more, step);
                 }
@@ -160,22 +167,22 @@ impl Engine for Ring {
                     self.take_batch(core, from, &msg.room_id, (messages, clock, more), step);
                 }
             },
-            Kind::ClientJoin | Kind::ClientLeave | Kind::JoinRoom | Kind::LeaveRoom => {
-                core.handle_presence(peer, &parse(msg)?);
-            }
-            Kind::Ack => {
-                self.causal_multicast_handler.handle_held(from, &parse::<Held>(msg)?);
-            }
-            Kind::Members => {
-                core.merge_clusters(&parse::<ClusterIds>(msg)?.cluster_ids, step);
-            }
-            Kind::Heartbeat => {
-                self.candidates.note(from, parse(msg)?);
-                self.follow_heartbeat(core, from, &parse(msg)?, step);
+            PeerMessage::ClientJoin(presence)
+            | PeerMessage::ClientLeave(presence)
+            | PeerMessage::JoinRoom(presence)
+            | PeerMessage::LeaveRoom(presence) => core.handle_presence(peer, presence),
+            PeerMessage::Held(held) => self.causal_multicast_handler.handle_held(from, held),
+            PeerMessage::ClusterIds(news) => core.merge_clusters(&news.cluster_ids, step),
+            PeerMessage::Heartbeat(beat) => {
+                beat.links.iter().for_each(|links| self.candidates.note(from, links.clone()));
+                self.follow_heartbeat(core, from, beat, step);
                 return Ok(false);
             }
             // An election is among the candidates. Its other messages are dropped.
-            Kind::Election | Kind::ElectionOk | Kind::Coordinator => {
+            PeerMessage::Election(_)
+            | PeerMessage::BullyQuestion(_)
+            | PeerMessage::ElectionOk(_)
+            | PeerMessage::Coordinator(_) => {
                 let ids = self.candidates.ids();
                 return Ok(!ids.contains(from) || !ids.contains(&core.server_id));
             }
@@ -201,7 +208,10 @@ impl Engine for Ring {
             }
             CoreEvent::ServerReady(hello) => {
                 if hello.cluster_ids() != *core.cluster.ids() {
-                    step.cm.send_to_node(&hello.id, &core.news_of_cluster());
+                    step.cm.send_to_node(
+                        &hello.id,
+                        &core.to_peer(PeerMessage::ClusterIds(core.news_of_cluster())),
+                    );
                 }
                 self.send_clocks(core, &hello.id, step);
             }
@@ -231,7 +241,7 @@ impl Engine for Ring {
         let (metadata, term) = (self.metadata_store.version(), core.election_module.term());
         let heartbeat = core.failure_detector.heartbeat(metadata.cloned(), term);
         let links = self.candidates.links(core, step.now);
-        core.failure_detector.send_beat(step.cm, &RingHeartbeat { heartbeat, links });
+        core.failure_detector.send_beat(step.cm, Heartbeat { links: Some(links), ..heartbeat });
     }
 
     fn tick(&mut self, core: &mut Core, step: &Step) {

@@ -33,12 +33,12 @@ use std::ops::Range;
 
 use indexmap::IndexMap;
 
-use crate::domain::content::{Held, HeldCount};
-use crate::domain::stamped_chat::ChatBody;
-use crate::domain::{
-    Chat, Frame, Incarnation, Kind, Message, NodeId, Room, StampedChat, VectorClock,
-};
+use crate::domain::{Incarnation, NodeId, VectorClock};
 use crate::network::Transport;
+use crate::protocol::content::{Held, HeldCount};
+use crate::protocol::stamped_chat::ChatBody;
+use crate::protocol::{Chat, Frame, Message, PeerMessage, StampedChat};
+use crate::server::core::room::Room;
 use crate::server::planted;
 use crate::server::ring::replication::{PendingAck, Replication, Settled, Texts};
 use crate::server::step::Step;
@@ -412,7 +412,7 @@ impl CausalMulticastHandler {
                     break;
                 }
                 let held = Held { origin: origin.clone(), rooms };
-                let msg = Message::of(Kind::Ack, me.as_str()).with_content(&held);
+                let msg = Message::new(me.as_str(), PeerMessage::Held(held));
                 step.cm.send_to_node(&origin.node_id(), &msg);
             }
         }
@@ -444,12 +444,13 @@ fn is_ready(msg: &Message, room: &Room) -> bool {
 mod tests {
     use super::*;
     use crate::network::transport::Outbox;
+    use crate::protocol::RecordType;
     use crate::storage::MemoryLog;
     use crate::testing::start;
 
     /// The first message of `n2` in `room_id`.
     fn chat(room_id: &str) -> Message {
-        let mut msg = Message::of(Kind::Chat, "alice").with_id("a-1").in_room(room_id);
+        let mut msg = Message::of(RecordType::Chat, "alice").with_id("a-1").in_room(room_id);
         msg.content = "hello".into();
         msg.session = Some("s".into());
         msg.origin = Some("n2.1-0000".into());

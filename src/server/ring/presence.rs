@@ -6,9 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::domain::content::{Presence, SessionPresence, SyncContent};
-use crate::domain::{Kind, Message, NodeId, RequestError};
-use crate::server::core::{Core, PeerMessage};
+use crate::domain::NodeId;
+use crate::protocol::content::{Presence, SessionPresence, SyncContent};
+use crate::protocol::{Message, PeerMessage, Refusal};
+use crate::server::core::{Core, FromPeer};
 use crate::server::step::Step;
 
 /// The approximate limit for clocks or sessions in one message, in bytes. Their number grows with the number of rooms,
@@ -19,19 +20,19 @@ pub(crate) const ENTRY_BYTES: usize = 100;
 
 impl Core {
     /// Handles CLIENT_JOIN, CLIENT_LEAVE, JOIN_ROOM or LEAVE_ROOM for a session of `from`.
-    pub(crate) fn handle_presence(&mut self, peer: PeerMessage, presence: &Presence) {
-        let PeerMessage { from, msg, step } = peer;
+    pub(crate) fn handle_presence(&mut self, peer: FromPeer, presence: &Presence) {
+        let FromPeer { from, msg, step } = peer;
         let Presence { session, epoch, logged_in, away, doubted, reason, profile, .. } = presence;
-        if matches!(msg.kind(), Kind::ClientLeave | Kind::LeaveRoom) {
+        if matches!(msg.content, PeerMessage::ClientLeave(_) | PeerMessage::LeaveRoom(_)) {
             self.presence.set_reason(session, reason.clone());
         }
-        match msg.kind() {
-            Kind::ClientJoin => {
+        match msg.content {
+            PeerMessage::ClientJoin(_) => {
                 self.joined_elsewhere(from, session, (&msg.sender_id, *logged_in), *epoch, step);
                 self.note_profile(session, profile.clone(), step);
             }
-            Kind::ClientLeave if *doubted => self.doubt_client(session, step),
-            Kind::ClientLeave => {
+            PeerMessage::ClientLeave(_) if *doubted => self.doubt_client(session, step),
+            PeerMessage::ClientLeave(_) => {
                 let known = self.presence.get(session);
                 let stale = known.is_none_or(|info| {
                     info.epoch > *epoch || info.epoch == *epoch && info.node != *from
@@ -46,7 +47,7 @@ impl Core {
                 }
             }
             _ if self.presence.get(session).is_none_or(|info| info.node != *from) => {}
-            Kind::JoinRoom => self.entered(session, &msg.room_id, step),
+            PeerMessage::JoinRoom(_) => self.entered(session, &msg.room_id, step),
             _ => self.left_room(session, &msg.room_id, step),
         }
     }
@@ -63,7 +64,7 @@ impl Core {
         let here = self.presence.get(session).filter(|info| info.node == self.server_id);
         let farewell = here.map(|info| {
             let presence = Presence { away: true, ..info.announced(session) };
-            Message::of(Kind::ClientLeave, &*info.user).with_content(&presence)
+            Message::new(&*info.user, PeerMessage::ClientLeave(presence))
         });
         if !self.joined(node, session, (user, logged_in), epoch, step) {
             return;
@@ -83,11 +84,10 @@ impl Core {
         if let Some((mine, _)) = clash.filter(|_| *node < self.server_id) {
             let mine = mine.to_string();
             if let Some(client) = self.clients.get(&mine) {
-                let (message_id, name) = (String::new(), user.to_string());
-                let error = RequestError::NameInUse { message_id, name, node: node.to_string() };
+                let error = Refusal::name_in_use(user, node.as_str());
                 let conn = client.conn;
                 self.session_left(&mine, step);
-                self.refuse(conn, &error, step);
+                self.refuse(conn, "", &error, step);
             }
         }
     }
@@ -107,7 +107,7 @@ impl Core {
             let last = rest.keys().next_back().cloned().unwrap_or_default();
             let more = !later.is_empty();
             let part = SyncContent::Presence { after, sessions: rest, more };
-            let msg = Message::of(Kind::Sync, self.server_id.as_str()).with_content(&part);
+            let msg = self.to_peer(PeerMessage::Sync(part));
             step.cm.send_to_node(to, &msg);
             if !more {
                 return;

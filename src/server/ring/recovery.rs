@@ -1,9 +1,9 @@
 //! Recovery of the design `ring` from its log at startup.
 
 use super::Ring;
-use crate::domain::Message;
-use crate::domain::content::ClusterIds;
-use crate::domain::ids::{Name, renewed};
+use crate::domain::ids::Name;
+use crate::protocol::Message;
+use crate::protocol::old_names::renewed;
 use crate::server::core::Core;
 use crate::server::engine::Recovery;
 
@@ -12,7 +12,7 @@ impl Recovery for Ring {
         self.recovered += 1;
         // Only a CHAT has a room.
         if msg.room_id.is_empty() {
-            if let Ok(news) = msg.content.parse::<ClusterIds>() {
+            if let Some(news) = msg.cluster_ids() {
                 core.recover_cluster(&news.cluster_ids);
             }
             return;

@@ -16,10 +16,12 @@
 use std::borrow::Cow;
 use std::mem;
 
-use crate::domain::{History, Message, Room, VectorClock};
+use crate::domain::VectorClock;
+use crate::protocol::Message;
 use crate::server::core::Core;
 use crate::server::core::limits::Told;
 use crate::server::core::replays::StepBudget;
+use crate::server::core::room::{History, Room};
 use crate::server::ring::Ring;
 use crate::server::ring::log_reads::{READ_MESSAGES, ReadMessages, Reader};
 use crate::server::ring::replication::PendingAck;

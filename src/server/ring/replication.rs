@@ -13,8 +13,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::domain::{Incarnation, NodeId, Room, VectorClock};
+use crate::domain::{Incarnation, NodeId, VectorClock};
 use crate::network::ConnId;
+use crate::server::core::room::Room;
 use crate::server::planted;
 
 /// With more new messages than this, clocks are compared before single messages.
@@ -96,7 +97,7 @@ pub(crate) struct Replication {
     /// Whether this copy has caught up with the replica that it was first compared with.
     pub caught_up: bool,
     /// Whether this copy has caught up at least once since the start. See
-    /// [`RoomClock::complete`](crate::domain::content::RoomClock::complete).
+    /// [`RoomClock::complete`](crate::protocol::content::RoomClock::complete).
     pub complete: bool,
     /// The clock that this copy has to reach to catch up.
     pub target: Option<VectorClock>,

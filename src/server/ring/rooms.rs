@@ -10,10 +10,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::domain::stamped_chat::push_delivered;
-use crate::domain::{Frame, Message, NodeId, Room, StampedChat, VectorClock};
+use crate::domain::{NodeId, VectorClock};
+use crate::protocol::stamped_chat::push_delivered;
+use crate::protocol::{Frame, Message, StampedChat};
 use crate::server::core::Core;
 use crate::server::core::neighbours::ServerInfo;
+use crate::server::core::room::Room;
 use crate::server::planted;
 use crate::server::ring::Ring;
 use crate::server::step::Step;

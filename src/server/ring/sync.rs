@@ -15,11 +15,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::domain::content::{RoomClock, SyncContent};
 use crate::domain::ids::Name;
-use crate::domain::{Kind, Message, NodeId, VectorClock};
+use crate::domain::{NodeId, VectorClock};
+use crate::protocol::content::{RoomClock, SyncContent};
+use crate::protocol::{Message, PeerMessage};
 use crate::server::core::Core;
-use crate::server::core::peers::has_valid_names;
 use crate::server::planted;
 use crate::server::ring::Ring;
 use crate::server::ring::log_reads::{ReadMessages, Reader};
@@ -61,8 +61,8 @@ impl Core {
     }
 }
 
-fn sync(core: &Core, content: &SyncContent) -> Message {
-    Message::of(Kind::Sync, core.server_id.as_str()).with_content(content)
+fn sync(core: &Core, content: SyncContent) -> Message<PeerMessage> {
+    core.to_peer(PeerMessage::Sync(content))
 }
 
 impl Ring {
@@ -92,7 +92,7 @@ impl Ring {
     ) {
         let (mut part, mut bytes) = (BTreeMap::new(), 0);
         let send = |rooms: BTreeMap<String, RoomClock>| {
-            step.cm.send_to_node(to, &sync(core, &SyncContent::Clocks { rooms, reply }));
+            step.cm.send_to_node(to, &sync(core, SyncContent::Clocks { rooms, reply }));
         };
         for room_id in rooms {
             let clock = self.room_clock(core, &room_id);
@@ -170,7 +170,7 @@ impl Ring {
         for room_id in overdue.into_iter().chain(unstored) {
             let clock = RoomClock { again: true, ..self.room_clock(core, &room_id) };
             let rooms = BTreeMap::from([(room_id.clone(), clock)]);
-            let msg = sync(core, &SyncContent::Clocks { rooms, reply: true });
+            let msg = sync(core, SyncContent::Clocks { rooms, reply: true });
             for node_id in &self.causal_multicast_handler.replication(&room_id).replicas {
                 step.cm.send_to_node(node_id, &msg);
             }
@@ -301,7 +301,7 @@ impl Ring {
         let more = messages.len() < places.len();
         log::debug!("sending {to} {} messages of {room_id}, more: {more}", messages.len());
         let content = SyncContent::Messages { messages, clock: room.clock.clone(), more };
-        step.cm.send_to_node(to, &sync(core, &content).in_room(room_id));
+        step.cm.send_to_node(to, &sync(core, content).in_room(room_id));
     }
 
     /// Takes a batch of missing messages from `from`, unless the disk has no room for it.
@@ -319,7 +319,9 @@ impl Ring {
         }
         let Some(room) = core.managed_rooms.get_mut(room_id) else { return };
         let handler = &mut self.causal_multicast_handler;
-        for msg in messages.into_iter().filter(|msg| has_valid_names(msg) && msg.room_id == room_id)
+        for msg in messages
+            .into_iter()
+            .filter(|msg| Name::is_valid(&msg.sender_id) && msg.room_id == room_id)
         {
             if handler.handle_chat_message(&msg, room, step) == Delivery::HeldBack {
                 self.holding.entry(room_id.into()).or_insert(step.now);
@@ -385,7 +387,7 @@ impl Ring {
                 let clock = RoomClock { want: false, ..self.room_clock(core, &room_id) };
                 let rooms = BTreeMap::from([(room_id, clock)]);
                 let content = SyncContent::Clocks { rooms, reply: false };
-                step.cm.send_to_node(&from, &sync(core, &content));
+                step.cm.send_to_node(&from, &sync(core, content));
             } else {
                 self.sync_sources.insert((room_id, from), taken);
             }

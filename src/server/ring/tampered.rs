@@ -1,7 +1,7 @@
 //! Detects a modified log. The server stops before it shows or forwards false messages.
 
-use crate::domain::content::RoomClock;
 use crate::domain::{Incarnation, NodeId};
+use crate::protocol::content::RoomClock;
 use crate::server::core::Core;
 use crate::server::core::lifecycle::Stop;
 use crate::server::ring::Ring;

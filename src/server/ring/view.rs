@@ -2,8 +2,10 @@
 
 use std::cmp::Reverse;
 
-use crate::domain::{Incarnation, Message, Room};
+use crate::domain::Incarnation;
+use crate::protocol::Message;
 use crate::server::core::Core;
+use crate::server::core::room::Room;
 use crate::trace::view::{HeldView, ITEMS_MAX, RoomView, Stamp};
 
 /// The room that clients enter by default.

@@ -5,13 +5,13 @@
 //! ```
 //!
 //! Under load one read contains dozens of CHATs for one room. The checks of the client and the room are done once for
-//! all of them, and no [`Message`](crate::domain::Message) is allocated for any.
+//! all of them, and no [`Message`](crate::protocol::Message) is allocated for any.
 
 use super::inbound::{has_capitals, log_message};
 use crate::domain::ids::partners;
-use crate::domain::request_checks::{check_name, invalid};
-use crate::domain::{Chat, ChatText, Kind, RequestError, TextKind};
 use crate::network::ConnId;
+use crate::protocol::checks::check_name;
+use crate::protocol::{Chat, Post, Refusal, TextKind};
 use crate::server::ServerNode;
 use crate::server::core::connections::Role;
 use crate::server::core::{ChatRequest, Handled};
@@ -27,14 +27,14 @@ impl ServerNode {
         step: &Step,
     ) -> (usize, Flow) {
         let Some(Role::Client(session)) = self.core.hear(conn, step) else {
-            return (1, self.process_message(conn, &chats[0].to_message(), step));
+            return (1, self.process_typed(conn, &chats[0].to_message(), step));
         };
         if let Some(trace) = step.trace {
             trace.received_chat(conn, &chats[0]);
         }
         let (count, flow) = self.handle_chats(ChatRequest { conn, session: &session, chats, step });
         for chat in &chats[..count] {
-            log_message(&conn, Kind::Chat.as_str(), chat.room_id, chat.message_id);
+            log_message(&conn, "CHAT", chat.room_id, chat.message_id);
         }
         if let Some(trace) = step.trace {
             trace.received_with_it(conn, &chats[1..count]);
@@ -54,13 +54,13 @@ impl ServerNode {
         }
         let taken = self.publish(sent);
         let count = *taken.as_ref().unwrap_or(&1);
-        (count, self.finish_request(conn, taken.map(drop), step))
+        (count, self.finish_request(conn, chats[0].message_id, taken.map(drop), step))
     }
 
     /// Passes the first CHAT to the engine, and as many others as possible now. Returns their number.
     fn publish(&mut self, sent: ChatRequest) -> Handled<usize> {
         let ChatRequest { conn, session, chats, step } = sent;
-        self.core.may_go_on(conn, chats[0].message_id, step)?;
+        self.core.may_go_on(conn, step)?;
         if !self.core.is_connection_of(conn, session) {
             self.core.close(conn, "the client left", step);
             return Ok(1);
@@ -82,7 +82,7 @@ impl ServerNode {
     ) -> Handled<&'a [Chat<'a>]> {
         let Chat { message_id, room_id, .. } = chats[0];
         if self.engine.count_replays(session, Some(room_id)) > 0 {
-            return Err(self.core.must_read_room(session, message_id));
+            return Err(self.core.must_read_room(session));
         }
         // The engine checks private messages.
         if partners(room_id).is_some()
@@ -95,27 +95,25 @@ impl ServerNode {
         if self.engine.has_accepted(session, message_id) {
             return Ok(&chats[..1]);
         }
-        check_name(&chats[0].to_message(), "room name", room_id)?;
-        Err(RequestError::NotAMember { message_id: message_id.into(), room_id: room_id.into() }
-            .into())
+        check_name("room name", room_id)?;
+        Err(Refusal::not_a_member(room_id))
     }
 }
 
 /// Refuses `chat` if the server cannot store messages, or if only a server may send its text.
 fn check_chat(chat: &Chat, step: &Step) -> Handled {
     if let Some(reason) = step.log.fault() {
-        let message_id = chat.message_id.into();
-        return Err(RequestError::StorageFull { message_id, reason }.into());
+        return Err(Refusal::storage_full(reason));
     }
     if is_topic(chat) {
-        return Err(invalid(&chat.to_message(), "only a TOPIC sets the topic").into());
+        return Err(Refusal::invalid("only a TOPIC sets the topic"));
     }
     Ok(())
 }
 
 /// Whether `chat` has the form in which servers tell of a new topic.
 fn is_topic(chat: &Chat) -> bool {
-    ChatText::parse(chat.text).kind == TextKind::Topic
+    Post::kind_of(chat.text) == TextKind::Topic
 }
 
 #[cfg(test)]

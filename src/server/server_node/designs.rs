@@ -3,23 +3,19 @@
 use std::any::Any;
 use std::time::Instant;
 
-use crate::domain::Message;
-use crate::domain::content::ClientJoin;
-use crate::server::core::{Core, Handled, Request};
+use crate::domain::email::Email;
+use crate::protocol::content::{AccountContent, ClientJoin, MemberContent};
+use crate::protocol::{Message, Request};
+use crate::server::consensus::raft::LeaderPolicy;
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::engine::Engine;
+use crate::server::replicated_log::login::by_address;
+use crate::server::replicated_log::login::password::{HashJob, Hashed};
+use crate::server::replicated_log::{LogEngine, Withdrawal};
 use crate::server::settings::NodeConfig;
+use crate::server::step::Step;
 use crate::server::{CausalMulticastHandler, MetadataStore, ring::Ring};
 use crate::server::{Design, ServerNode};
-use {
-    crate::domain::Kind,
-    crate::domain::content::{AccountContent, MemberContent, mail::Email},
-    crate::server::consensus::raft::LeaderPolicy,
-    crate::server::replicated_log::LogEngine,
-    crate::server::replicated_log::Withdrawal,
-    crate::server::replicated_log::login::by_address,
-    crate::server::replicated_log::login::password::{HashJob, Hashed},
-    crate::server::step::Step,
-};
 
 /// The engine of the design in `config`.
 pub(super) fn engine_of(config: &NodeConfig, now: Instant) -> Box<dyn Engine> {
@@ -78,9 +74,9 @@ impl ServerNode {
     /// If the CLIENT_JOIN `request` has an e-mail address and a password: that message with the address in its plain form, and the user.
     pub(super) fn login_by_address(
         &mut self,
-        request: Request,
+        request: Incoming,
         join: &ClientJoin,
-    ) -> Handled<Option<(Message, String)>> {
+    ) -> Handled<Option<(Message<Request>, String)>> {
         let is_meant = join.password.is_some() && by_address::names_address(request.msg);
         let address = is_meant.then(|| Email::parse(&request.msg.sender_id).ok()).flatten();
         let Some((address, (engine, _))) = address.zip(self.parts::<LogEngine>()) else {
@@ -116,7 +112,7 @@ impl ServerNode {
     /// connection.
     pub fn change_accounts(&mut self, change: &AccountContent, step: &Step) {
         if let Some((log, _)) = self.parts::<LogEngine>() {
-            let entry = Message::of(Kind::Account, "").with_content(change);
+            let entry = Message::entry("", change);
             let step = &log.clocks.corrected(step);
             log.appender().append_own(Message { session: Some("operator".into()), ..entry }, step);
         }

@@ -2,14 +2,15 @@
 
 use std::borrow::Cow;
 use std::fmt::Display;
+use std::sync::Arc;
 
-use crate::domain::content::plan::PlanRequest;
 use crate::domain::ids::partners;
-use crate::domain::refusal_text::no_majority;
-use crate::domain::{Kind, Message, RequestError};
 use crate::network::{Batch, ConnId, Inbound};
+use crate::protocol::content::plan::PlanRequest;
+use crate::protocol::{Chat, Code, Envelope, Message, Refusal, Request};
 use crate::server::ServerNode;
-use crate::server::core::{Blocked, Handled, Request};
+use crate::server::core::connections::Role;
+use crate::server::core::{ChatRequest, Handled, Incoming};
 use crate::server::engine::Reader;
 use crate::server::step::{Flow, Step};
 
@@ -37,52 +38,122 @@ impl ServerNode {
                 self.process_chats(conn, &in_room, step)
             }
             Some(Inbound::Message(msg)) => (1, self.process_message(conn, msg, step)),
-            Some(Inbound::Fault(error)) => {
-                let may_go_on = self.core.may_go_on(conn, error.message_id(), step);
-                let refused = may_go_on.and_then(|()| Err(error.clone().into()));
-                (1, self.finish_request(conn, refused, step))
+            Some(Inbound::Request(msg)) => (1, self.process_typed(conn, msg, step)),
+            Some(Inbound::Fault(fault)) => {
+                let refused =
+                    self.core.may_go_on(conn, step).and_then(|()| Err(fault.content.clone()));
+                (1, self.finish_request(conn, &fault.message_id, refused, step))
             }
         }
     }
 
-    /// Handles a request of the client of `session`, or of a stranger if that is empty.
+    /// Decodes and handles a request of the client of `session`, or of a connection without one.
     pub(super) fn process_request(
         &mut self,
         conn: ConnId,
-        session: &str,
-        msg: &Message,
+        session: Option<&Arc<str>>,
+        envelope: &Envelope,
         step: &Step,
     ) -> Flow {
+        // A CHAT has its own limits. Anything else pays for its size before it is decoded.
+        let is_chat = session.is_some() && Chat::is_in(envelope);
+        let paid = if is_chat {
+            Ok(())
+        } else {
+            self.core.may_ask(conn, session.is_some(), &envelope.content, step)
+        };
+        let decoded = paid.and_then(|()| {
+            Request::decode(envelope, session.is_some()).map_err(|fault| {
+                // Correcting the content would not help if the design lacks the feature.
+                let is_of_content = fault.code == Code::InvalidField;
+                is_of_content
+                    .then(|| self.engine.lack_for(&self.core, envelope.type_name()))
+                    .flatten()
+                    .unwrap_or(fault)
+            })
+        });
+        match decoded {
+            Ok(msg) => self.handle_request(conn, session, &msg, step),
+            Err(refusal) => self.finish_request(conn, &envelope.message_id, Err(refusal), step),
+        }
+    }
+
+    /// The same for a request that a gateway has made. It has the limits and the rights of any other one.
+    pub(super) fn process_typed(
+        &mut self,
+        conn: ConnId,
+        msg: &Message<Request>,
+        step: &Step,
+    ) -> Flow {
+        let session = match self.core.hear(conn, step) {
+            Some(Role::Client(session)) => Some(session),
+            Some(Role::New) => None,
+            Some(Role::Peer(_)) | None => return Flow::Close,
+        };
+        if let Some(trace) = step.trace {
+            trace.received(conn, &msg.to_envelope());
+        }
+        log_message(&conn, msg.type_name(), &msg.room_id, &msg.message_id);
+        let has_joined = session.is_some();
+        let is_chat = has_joined && Chat::of(msg).is_some();
+        let paid =
+            if is_chat { Ok(()) } else { self.core.may_ask(conn, has_joined, &msg.content, step) };
+        let flow = match paid.and_then(|()| Request::check_phase(msg.type_name(), has_joined)) {
+            Ok(()) => self.handle_request(conn, session.as_ref(), msg, step),
+            refused => self.finish_request(conn, &msg.message_id, refused, step),
+        };
+        if let Some(trace) = step.trace {
+            trace.taken(conn, flow == Flow::Wait, &self.standing());
+        }
+        flow
+    }
+
+    fn handle_request(
+        &mut self,
+        conn: ConnId,
+        session: Option<&Arc<str>>,
+        msg: &Message<Request>,
+        step: &Step,
+    ) -> Flow {
+        if let Some((session, chat)) = session.zip(Chat::of(msg)) {
+            return self.handle_chats(ChatRequest { conn, session, chats: &[chat], step }).1;
+        }
+        let session = session.map_or("", |session| session);
         let user = self.core.clients.get(session).map_or_default(|client| client.user.clone());
-        let request = Request { conn, session, user: &user, msg: &with_small_names(msg), step };
-        let done = self.core.may_ask(request).and_then(|()| match session {
+        let request = Incoming { conn, session, user: &user, msg: &with_small_names(msg), step };
+        let done = match session {
             "" => self.process_first_message(request),
             _ => self.process_client_message(request),
-        });
-        self.finish_request(conn, done, step)
+        };
+        self.finish_request(conn, &msg.message_id, done, step)
     }
 
     /// Completes a request: it is done, has to wait, or is refused with an error. If there is no leader, the error
     /// explains why.
-    pub(super) fn finish_request(&mut self, conn: ConnId, mut done: Handled, step: &Step) -> Flow {
-        let mut why_late = None;
-        if let Err(
-            Blocked::Wait(RequestError::NotReady { reason, .. })
-            | Blocked::WaitForAnswer(RequestError::NotReady { reason, .. }, _),
-        ) = &mut done
-            && self.leader_id().is_none()
-        {
+    pub(super) fn finish_request(
+        &mut self,
+        conn: ConnId,
+        message_id: &str,
+        done: Handled,
+        step: &Step,
+    ) -> Flow {
+        let done = done.map_err(|refusal| {
+            if refusal.wait.is_none()
+                || refusal.code != Code::NotReady
+                || self.leader_id().is_some()
+            {
+                return refusal;
+            }
             let waits_for = self.waits_for().map(|text| format!(": {text}"));
-            reason.push_str(&waits_for.unwrap_or_else(|| ", and no leader is elected".into()));
-            why_late = Some(no_majority());
-        }
-        let flow = self.core.finish_request(conn, done, why_late, step);
+            refusal.without_majority(waits_for.as_deref().unwrap_or(", and no leader is elected"))
+        });
+        let flow = self.core.finish_request(conn, message_id, done, step);
         self.handle_events(step);
         flow
     }
 
     /// Handles the first message of a connection, which determines its role.
-    fn process_first_message(&mut self, request: Request) -> Handled {
+    fn process_first_message(&mut self, request: Incoming) -> Handled {
         let msg = request.msg;
         let trusted = request.is_trusted(&self.core);
         // Without a key nobody can prove to be an operator.
@@ -90,36 +161,19 @@ impl ServerNode {
             Some(_) => trusted.then_some(Reader::Operator),
             None => Some(Reader::Stranger),
         };
-        match msg.kind() {
-            Kind::Hello if !trusted => return Err(RequestError::KeyNeeded.into()),
-            Kind::Hello => self.handle_hello(request)?,
-            // A server of another chat sends this before it refuses a HELLO.
-            Kind::Members if trusted && self.core.hear_introduction(msg, request.step) => {}
-            Kind::ClientJoin => return self.handle_client_join(request),
-            Kind::Status => match (msg.content.parse(), msg.content.parse()) {
-                (Ok(order), _) => self.answer_order(request, order)?,
-                (_, Ok(PlanRequest { intent })) => self.answer_plan(request, intent)?,
-                _ => self.answer_status(request, reader)?,
-            },
-            Kind::Audit
-            | Kind::Certificate
-            | Kind::Enrol
-            | Kind::FinishUpgrade
-            | Kind::Member
-            | Kind::Account
-            | Kind::Login
-            | Kind::Mail
-            | Kind::Person
-            | Kind::Resolve
-            | Kind::Import
-            | Kind::Settings
-            | Kind::Site => {
-                return self.engine.request(&mut self.core, request);
-            }
-            Kind::Discovery => self.answer_discovery(request, reader),
-            // The other side of a dialled connection explains why it refuses it.
-            Kind::Error => self.core.handle_refusal(request),
-            _ => return Err(request.out_of_place()),
+        match &msg.content {
+            Request::Hello(_) if !trusted => return Err(Refusal::key_needed()),
+            Request::Hello(greeting) => self.handle_hello(request, greeting)?,
+            Request::Introduction(introduced)
+                if trusted && self.core.hear_introduction(introduced, request.step) => {}
+            Request::Introduction(_) => return Err(request.out_of_place()),
+            Request::Error(refusal) => self.core.handle_refusal(request, refusal),
+            Request::ClientJoin(asked) => self.handle_client_join(request, asked)?,
+            Request::Order(order) => self.answer_order(request, order.clone())?,
+            Request::Plan(PlanRequest { intent }) => self.answer_plan(request, intent.clone())?,
+            Request::Status(asked) => self.answer_status(request, asked, reader),
+            Request::Discovery => self.answer_discovery(request, reader),
+            _ => self.engine.request(&mut self.core, request)?,
         }
         Ok(())
     }
@@ -132,9 +186,9 @@ pub(super) fn has_capitals(name: &str) -> bool {
 
 /// Converts the names of the room and the user in a client's `msg` to lower case, because all later code compares
 /// bytes.
-fn with_small_names(msg: &Message) -> Cow<'_, Message> {
+fn with_small_names(msg: &Message<Request>) -> Cow<'_, Message<Request>> {
     // Other messages also contain the user's name, but it is not used there.
-    let names_user = msg.kind() == Kind::ClientJoin && has_capitals(&msg.sender_id);
+    let names_user = matches!(msg.content, Request::ClientJoin(_)) && has_capitals(&msg.sender_id);
     if !names_user && !has_capitals(&msg.room_id) {
         return Cow::Borrowed(msg);
     }

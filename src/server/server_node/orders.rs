@@ -1,15 +1,14 @@
 //! Takes an operator's requests for the threads that work outside the log: an [`Order`], or the question for a plan.
 
 use super::ServerNode;
-use crate::domain::content::operation::{Order, Ordered};
-use crate::domain::content::operation::{Progress, Task};
-use crate::domain::content::plan::{Intent, PlanAnswer};
-use crate::error::RequestError;
+use crate::protocol::content::operation::{Order, Ordered, Progress, Task};
+use crate::protocol::content::plan::{Intent, PlanAnswer};
+use crate::protocol::{Event, Refusal};
 use crate::server::core::planning::PlanJob;
-use crate::server::core::{Handled, Request};
+use crate::server::core::{Handled, Incoming};
 
 impl ServerNode {
-    pub(super) fn answer_order(&mut self, request: Request, order: Order) -> Handled {
+    pub(super) fn answer_order(&mut self, request: Incoming, order: Order) -> Handled {
         self.must_be_operator(request)?;
         let progress = match order.task {
             // The operator repeats an order until it has ended.
@@ -17,7 +16,7 @@ impl ServerNode {
             Task::TakeOver { from } => self.take_over(request, order, from)?,
             _ => self.core.jobs.submit(order, &self.core.settings.stores),
         };
-        request.reply(&self.core, &Ordered::new(progress));
+        request.reply(&self.core, Event::Ordered(Ordered::new(progress)));
         Ok(())
     }
 
@@ -34,7 +33,7 @@ impl ServerNode {
     /// The chat takes the place of a relative at once. A worker then takes over the bucket and the backups.
     fn take_over(
         &mut self,
-        request: Request,
+        request: Incoming,
         order: Order,
         from: Option<crate::domain::ClusterId>,
     ) -> Handled<Progress> {
@@ -56,16 +55,16 @@ impl ServerNode {
         })
     }
 
-    pub(super) fn answer_plan(&mut self, request: Request, intent: Intent) -> Handled {
+    pub(super) fn answer_plan(&mut self, request: Incoming, intent: Intent) -> Handled {
         self.must_be_operator(request)?;
         let plan = self.core.await_plan(request, PlanJob::Whole(intent))?;
-        request.reply(&self.core, &PlanAnswer { plan });
+        request.reply(&self.core, Event::Plan(PlanAnswer { plan }));
         Ok(())
     }
 
-    fn must_be_operator(&self, request: Request) -> Handled {
+    fn must_be_operator(&self, request: Incoming) -> Handled {
         if !request.is_of_operator(&self.core) {
-            return Err(RequestError::KeyNeeded.into());
+            return Err(Refusal::key_needed());
         }
         Ok(())
     }

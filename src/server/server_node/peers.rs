@@ -2,66 +2,71 @@
 //!
 //! [`core::peers`](crate::server::core::peers) explains which connection to a server is kept.
 
-use crate::domain::content::{ErrorContent, Heartbeat, Hello, Liveness};
-use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Kind, NodeId, RequestError};
+use crate::domain::NodeId;
 use crate::network::ConnId;
+use crate::protocol::content::{Heartbeat, Hello, Liveness};
+use crate::protocol::peer::contents::Greeting;
+use crate::protocol::{Code, Envelope, PeerMessage, Refusal};
 use crate::server::ServerNode;
 use crate::server::core::connections::Role;
 use crate::server::core::failure_detector::{DetectorEvent, TimerType};
 use crate::server::core::neighbours::SERVERS_MAX;
 use crate::server::core::peers::has_valid_names;
-use crate::server::core::{PeerMessage, Request};
+use crate::server::core::{FromPeer, Incoming};
 use crate::server::engine::CoreEvent;
 use crate::server::step::{Flow, Step};
 use crate::server::terms::{check_terms, term_limit};
 
 impl ServerNode {
     /// Handles HELLO: verifies the sender, and keeps the connection or refuses it.
-    pub(super) fn handle_hello(&mut self, request: Request) -> Result<(), RequestError> {
-        let Request { conn, msg, step, .. } = request;
-        let hello: Hello = parse(msg)?;
+    pub(super) fn handle_hello(
+        &mut self,
+        request: Incoming,
+        greeting: &Greeting,
+    ) -> Result<(), Refusal> {
+        let Incoming { conn, msg, step, .. } = request;
+        let Greeting { hello, introduced } = greeting;
         let dialled = self.core.conns.get(&conn).and_then(|conn| conn.dialled.clone());
-        self.core.check_cluster(&hello)?;
+        self.core.check_cluster(hello)?;
         if hello.incarnation == self.core.config.incarnation {
-            self.core.met_oneself(conn, dialled, &hello, step);
+            self.core.met_oneself(conn, dialled, hello, step);
             return Ok(());
         }
-        let would_join_old_chat = self.core.would_join_old_chat(&hello, msg);
-        if would_join_old_chat || self.core.is_too_early(&hello, dialled.as_deref()) {
+        let would_join_old_chat = self.core.would_join_old_chat(greeting);
+        if would_join_old_chat || self.core.is_too_early(hello, dialled.as_deref()) {
             self.core.close(conn, "one of the two servers does not know its cluster yet", step);
             return Ok(());
         }
-        if let Err(refusal) = self.core.check_cluster_id(&hello, dialled.as_deref()) {
-            self.core.hear_introduction(msg, step);
+        if let Err(refusal) = self.core.check_cluster_id(hello, dialled.as_deref()) {
+            self.core.hear_introduction(introduced, step);
             self.core.introduce_chat(conn, step);
             if let Some(id) = hello.cluster_id {
                 self.core.cluster.note_other_server(id, &hello.address, step.now);
             }
             return Err(refusal);
         }
-        if self.core.is_twin(&hello, step.now) {
+        if self.core.is_twin(hello, step.now) {
             self.core.close(conn, "an earlier start of this server still runs", step);
             return Ok(());
         }
-        self.check_identity(&hello)?;
-        self.engine.peer_message(&mut self.core, PeerMessage { from: &hello.id, msg, step })?;
+        self.check_identity(hello)?;
+        let msg = &msg.carrying(PeerMessage::Hello(greeting.clone().into()));
+        self.engine.peer_message(&mut self.core, FromPeer { from: &hello.id, msg, step })?;
         if !self.core.servers.contains_key(&hello.id) && !self.core.has_room_for_server() {
             let reason =
                 format!("the cluster has reached its limit of {SERVERS_MAX} other servers");
-            let message_id = msg.message_id.clone();
-            return Err(RequestError::TooManyConnections { message_id, reason });
+            return Err(Refusal::too_many_connections(reason));
         }
         // Also if the other side dialled: an address from `--peers` then does not have to be dialled.
         self.core.cluster.dials.reached(&hello.address, &hello.id, true);
         let alias = dialled.as_deref().filter(|address| **address != *hello.address);
         if let Some(address) = alias {
-            let is_direct = self.core.is_direct(conn, &hello, step);
+            let is_direct = self.core.is_direct(conn, hello, step);
             self.core.cluster.dials.reached(address, &hello.id, is_direct);
         }
         let own = &*self.core.config.address;
         let is_by_alias = alias.is_some() || hello.dialled.as_ref().is_some_and(|it| it != own);
-        if !self.core.wins(conn, (dialled.is_some(), is_by_alias), &hello, step.now) {
+        if !self.core.wins(conn, (dialled.is_some(), is_by_alias), hello, step.now) {
             if is_by_alias && dialled.is_none() {
                 // The other side learns where the alias leads, and stops dialling it.
                 self.core.answer_hello(conn, step);
@@ -70,19 +75,19 @@ impl ServerNode {
             return Ok(());
         }
         self.engine.on_event(&mut self.core, CoreEvent::ClusterKnown(hello.cluster_ids()), step);
-        self.core.hear_introduction(msg, step);
+        self.core.hear_introduction(introduced, step);
         if dialled.is_none() {
             self.core.answer_hello(conn, step);
         }
-        self.link_up(conn, &hello, is_by_alias, step);
-        if alias.is_some() && !self.core.is_direct(conn, &hello, step) {
+        self.link_up(conn, hello, is_by_alias, step);
+        if alias.is_some() && !self.core.is_direct(conn, hello, step) {
             step.cm.dial(&hello.address);
         }
         Ok(())
     }
 
     /// Refuses a server whose id is in use by another connected server.
-    fn check_identity(&self, hello: &Hello) -> Result<(), RequestError> {
+    fn check_identity(&self, hello: &Hello) -> Result<(), Refusal> {
         let address = match self.core.servers.get(&hello.id) {
             _ if hello.id == self.core.server_id => &self.core.config.address,
             Some(info) if info.conn.is_some() && info.disk_id.as_ref() != Some(&hello.disk_id) => {
@@ -90,7 +95,7 @@ impl ServerNode {
             }
             _ => return Ok(()),
         };
-        Err(RequestError::NodeIdInUse { id: hello.id.to_string(), address: address.to_string() })
+        Err(Refusal::node_id_in_use(&hello.id, address))
     }
 
     /// Sets up a verified connection to a server: marks it as alive, and sends it what it may have missed.
@@ -131,8 +136,13 @@ impl ServerNode {
     }
 
     /// Handles a message from another server on its current connection.
-    pub(super) fn process_peer_message(&mut self, conn: ConnId, peer: PeerMessage) -> Flow {
-        let PeerMessage { from: node_id, msg, step } = peer;
+    pub(super) fn process_peer_message(
+        &mut self,
+        conn: ConnId,
+        node_id: &NodeId,
+        envelope: &Envelope,
+        step: &Step,
+    ) -> Flow {
         if self.core.servers.get(node_id).and_then(|info| info.conn) != Some(conn) {
             self.handle_events(step);
             return Flow::Close;
@@ -140,43 +150,50 @@ impl ServerNode {
         if self.core.failure_detector.heard_server(node_id, step.now).is_some() {
             self.core.set_liveness(node_id, Liveness::Alive);
         }
-        if let Err(error) = self.dispatch_peer_message(peer) {
-            log::warn!("{node_id} sent a {} that is ignored: {error}", msg.kind());
+        let decoded = self.engine.decode(envelope);
+        if let Err(error) = decoded
+            .and_then(|msg| self.dispatch_peer_message(FromPeer { from: node_id, msg: &msg, step }))
+        {
+            log::warn!("{node_id} sent a {} that is ignored: {error}", envelope.type_name());
         }
         let flow = if self.core.conns.contains_key(&conn) { Flow::Done } else { Flow::Close };
         self.handle_events(step);
         flow
     }
 
-    fn dispatch_peer_message(&mut self, peer: PeerMessage) -> Result<(), RequestError> {
-        let PeerMessage { from, msg, step } = peer;
+    fn dispatch_peer_message(&mut self, peer: FromPeer) -> Result<(), Refusal> {
+        let FromPeer { from, msg, step } = peer;
         check_terms(msg, step.wall_ms)?;
         if !has_valid_names(msg) {
-            return Err(invalid(msg, "it has an invalid user or room name"));
+            return Err(Refusal::invalid("it has an invalid user or room name"));
         }
-        let is_introduction = msg.kind() == Kind::Members && self.core.hear_introduction(msg, step);
-        if is_introduction || self.engine.peer_message(&mut self.core, peer)? {
+        let is_introduction = matches!(msg.content, PeerMessage::Introduction(_));
+        if !is_introduction && self.engine.peer_message(&mut self.core, peer)? {
             return Ok(());
         }
-        match msg.kind() {
-            Kind::Heartbeat => self.handle_heartbeat(from, &parse(msg)?, step),
-            Kind::Election | Kind::ElectionOk => {
+        match &msg.content {
+            PeerMessage::Introduction(introduced) => {
+                _ = self.core.hear_introduction(introduced, step);
+            }
+            PeerMessage::Heartbeat(beat) => self.handle_heartbeat(from, beat, step),
+            PeerMessage::Election(_)
+            | PeerMessage::BullyQuestion(_)
+            | PeerMessage::ElectionOk(_) => {
                 self.core.election_module.handle_message(msg, step.now, step.cm);
             }
-            Kind::Coordinator => self.core.handle_coordinator(msg, &parse(msg)?, step),
-            Kind::Error => {
-                let error: ErrorContent = parse(msg)?;
-                if error.code == RequestError::ServerStopping.code() {
+            PeerMessage::Coordinator(news) => self.core.handle_coordinator(msg, news, step),
+            PeerMessage::Error(error) => {
+                if error.code == Code::ServerStopping {
                     self.server_failed(from, "it stopped", step);
                     return Ok(());
                 }
                 // Temporary errors are retried and not worth a warning: a leadership transfer, or a full queue.
                 let level = if error.retryable { log::Level::Debug } else { log::Level::Warn };
                 log::log!(level, "{from} reports {}: {}", error.code, error.reason);
-                self.core.heed_refusal(&error, None);
+                self.core.heed_refusal(error, None);
             }
-            Kind::Discovery => {
-                self.core.handle_server_discovery(&parse(msg)?, Some(from), step);
+            PeerMessage::Discovery(news) => {
+                self.core.handle_server_discovery(news, Some(from), step);
             }
             // Messages of an earlier incarnation or another design, and requests that need no answer here.
             _ => {}

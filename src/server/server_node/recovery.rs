@@ -4,8 +4,8 @@
 //!   recover_snapshot ──▶ recover for each message of the log ──▶ recovered: may it start?
 //! ```
 
-use crate::domain::Message;
 use crate::error::StartError;
+use crate::protocol::Message;
 use crate::server::ServerNode;
 use crate::server::replicated_log::offline::Replay;
 use crate::server::terms::term_limit;

@@ -8,17 +8,20 @@ use std::time::Instant;
 
 use crate::client::explain::own_findings;
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::ancestry::Successor;
-use crate::domain::content::login::RefusedSignOn;
-use crate::domain::content::operation::Operation;
-use crate::domain::content::{ClusterStatus, DiscoveryContent, Limit, Limits, RoomStatus};
 use crate::network::ConnId;
+use crate::protocol::Event;
+use crate::protocol::content::ancestry::Successor;
+use crate::protocol::content::login::RefusedSignOn;
+use crate::protocol::content::operation::Operation;
+use crate::protocol::content::{
+    ClusterStatus, DiscoveryContent, Limit, Limits, RoomStatus, StatusRequest,
+};
 use crate::server::ServerNode;
 use crate::server::core::connections::Role;
 use crate::server::core::limits::SHORT_BYTES;
 use crate::server::core::neighbours::ServerInfo;
-use crate::server::core::status::{ROOMS_TOLD, first_page, rooms_after};
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::status::{ROOMS_TOLD, first_page};
+use crate::server::core::{Core, Incoming};
 use crate::server::engine::Reader;
 use crate::server::step::Step;
 use crate::trace::Standing;
@@ -88,13 +91,18 @@ impl ServerNode {
     }
 
     /// Answers STATUS. With a `room_id`, the answer has only that room. Without a `reader`, it has no rooms.
-    pub(super) fn answer_status(&mut self, request: Request, reader: Option<Reader>) -> Handled {
-        let Request { conn, msg, step, .. } = request;
-        let after = rooms_after(msg)?;
+    pub(super) fn answer_status(
+        &mut self,
+        request: Incoming,
+        asked: &StatusRequest,
+        reader: Option<Reader>,
+    ) {
+        let Incoming { conn, msg, step, .. } = request;
+        let after = asked.after.as_deref().unwrap_or_default();
         let mut status = match (reader, msg.room_id.as_str()) {
             (None, _) => self.status_without_rooms(step),
-            (Some(reader), "") => self.status_for(reader, &after, step),
-            (Some(reader), room_id) => self.status_of_room(reader, room_id, &after, step),
+            (Some(reader), "") => self.status_for(reader, after, step),
+            (Some(reader), room_id) => self.status_of_room(reader, room_id, after, step),
         };
         if matches!(reader, Some(Reader::Session(_))) {
             hide_digest(&mut status);
@@ -106,25 +114,25 @@ impl ServerNode {
         if matches!(reader, Some(Reader::Stranger)) && !request.is_local(&self.core) {
             (status.operation.settings, status.operation.original) = (None, None);
         }
-        let frame = request.answer(&self.core, &status).in_room(&msg.room_id).to_frame();
-        step.cm.send_to_conn(conn, &frame);
+
         let told = status.rooms.iter().map(|room| 1 + room.members.len()).sum();
+        let bytes = request
+            .send(request.answer(&self.core, Event::Status(status.into())).in_room(&msg.room_id));
         self.core.charge_told(conn, told, step);
         // Topics and rules can be long.
-        self.core.charge_bytes(conn, frame.len().saturating_sub((1 + told) * SHORT_BYTES), step);
-        Ok(())
+        self.core.charge_bytes(conn, bytes.saturating_sub((1 + told) * SHORT_BYTES), step);
     }
 
     /// Answers a client's DISCOVERY over TCP, with the rooms that the `reader` may know of.
-    pub(super) fn answer_discovery(&mut self, request: Request, reader: Option<Reader>) {
-        let Request { conn, step, .. } = request;
+    pub(super) fn answer_discovery(&mut self, request: Incoming, reader: Option<Reader>) {
+        let Incoming { conn, step, .. } = request;
         let content = DiscoveryContent::Found {
             cluster: self.core.config.cluster.clone(),
             servers: self.core.live_addresses(),
             leader: self.leader_id(),
             rooms: reader.map_or_default(|reader| self.room_names(reader, "").0),
         };
-        request.reply(&self.core, &content);
+        request.reply(&self.core, Event::Discovery(content));
         self.core.charge_told(conn, ROOMS_TOLD, step);
     }
 

@@ -2,6 +2,7 @@
 
 use crate::domain::Address;
 use crate::network::ConnId;
+use crate::protocol::PeerMessage;
 use crate::server::ServerNode;
 use crate::server::engine::CoreEvent;
 use crate::server::step::Step;
@@ -73,7 +74,7 @@ impl ServerNode {
     pub fn moved(&mut self, address: &Address, step: &Step) {
         self.core.change_address(address);
         self.engine.on_event(&mut self.core, CoreEvent::Moved(address.clone()), step);
-        step.cm.broadcast_to_all(&self.core.news_of_itself());
+        step.cm.broadcast_to_all(&self.core.news_of_itself().map(PeerMessage::Discovery));
     }
 
     /// Call before [`stop`](crate::server::core::Core::stop). In the designs with one order, a leader asks another server to take over.

@@ -2,8 +2,8 @@
 
 use std::fmt::Debug;
 
-use crate::domain::content::settings::Values;
 use crate::domain::provider::ProviderSettings;
+use crate::protocol::content::settings::Values;
 use crate::storage::objects::Stores;
 
 /// Reads these settings as their flags are read. The values of the `chat` replace those of this machine. An error has no secret.

@@ -1,20 +1,21 @@
 //! Clients of a test cluster.
 
 use super::*;
-use crate::domain::content::{AccountContent, NewLogin, Role};
+use crate::protocol::Refusal;
+use crate::protocol::content::{AccountContent, NewLogin, Role};
 use crate::server::replicated_log::login::password::verifier_of;
 
 /// A short form of each message, such as its type, `CHAT m1`, `ERROR NOT_A_MEMBER` or `JOIN_ROOM bob`.
-pub(in crate::server) fn codes(messages: &[Message]) -> Vec<String> {
-    let tell = |msg: &Message| match msg.kind() {
-        Kind::Chat => format!("CHAT {}", msg.message_id),
-        Kind::Error => {
-            format!("ERROR {}", msg.content.parse::<ErrorContent>().unwrap().code)
+pub(in crate::server) fn codes(messages: &[Envelope]) -> Vec<String> {
+    let tell = |msg: &Envelope| match msg.type_name() {
+        "CHAT" => format!("CHAT {}", msg.message_id),
+        "ERROR" => {
+            format!("ERROR {}", msg.content.parse::<Refusal>().unwrap().code)
         }
-        Kind::JoinRoom | Kind::LeaveRoom => {
-            format!("{} {}", msg.kind(), msg.sender_id)
+        "JOIN_ROOM" | "LEAVE_ROOM" => {
+            format!("{} {}", msg.type_name(), msg.sender_id)
         }
-        Kind::Ack if !["hello", "join"].contains(&msg.message_id.as_str()) => {
+        "ACK" if !["hello", "join"].contains(&msg.message_id.as_str()) => {
             format!("ACK {}", msg.message_id)
         }
         other => other.to_string(),
@@ -30,7 +31,7 @@ pub(in crate::server) fn got(cluster: &mut TestCluster, client: &End) -> Vec<Str
 /// The request to create an account with a password.
 pub(in crate::server) fn add_account(name: &str, password: &str, role: Role) -> AccountContent {
     let verifier = verifier_of(password, &[7; 16], &mut HashMemory::remembering());
-    let (name, login) = (name.parse().unwrap(), NewLogin::Verifier(verifier));
+    let (name, login) = (name.parse().unwrap(), NewLogin::Verifier(verifier.into()));
     AccountContent::Add { name, role, login }
 }
 
@@ -38,7 +39,7 @@ impl TestCluster {
     /// Sends a request of an operator to the server `id`, and returns the answer in the form of [`codes`].
     pub(in crate::server) fn manage(&mut self, id: &str, request: &AccountContent) -> Vec<String> {
         let operator = self.connect(id);
-        let msg = Message::of(Kind::Account, "").with_id("account").with_content(request);
+        let msg = Envelope::typed("ACCOUNT", "").with_id("account").with_content(request);
         self.say(&operator, msg);
         self.advance(300);
         got(self, &operator)
@@ -65,7 +66,7 @@ impl TestCluster {
     }
 
     /// Sends a message of the client, and delivers all that follows.
-    pub(in crate::server) fn say(&mut self, client: &End, msg: Message) {
+    pub(in crate::server) fn say(&mut self, client: &End, msg: Envelope) {
         self.queue.push_back((client.clone(), Some(msg)));
         self.run();
     }
@@ -74,7 +75,10 @@ impl TestCluster {
     pub(in crate::server) fn client(&mut self, id: &str, name: &str) -> End {
         let client = self.connect(id);
         let join = ClientJoin { secret: Some(Secret::named(name)), ..ClientJoin::default() };
-        self.say(&client, Message::of(Kind::ClientJoin, name).with_id("hello").with_content(&join));
+        self.say(
+            &client,
+            Envelope::typed("CLIENT_JOIN", name).with_id("hello").with_content(&join),
+        );
         client
     }
 
@@ -89,13 +93,15 @@ impl TestCluster {
     }
 
     pub(in crate::server) fn join(&mut self, client: &End, room_id: &str, join: JoinRoom) {
-        let msg = Message::of(Kind::JoinRoom, "").with_id("join").in_room(room_id);
+        let msg = Envelope::typed("JOIN_ROOM", "").with_id("join").in_room(room_id);
         self.say(client, msg.with_content(&join));
     }
 
     pub(in crate::server) fn chat(&mut self, client: &End, room_id: &str, id: &str) {
-        let mut msg = Message::of(Kind::Chat, "").with_id(id).in_room(room_id);
-        msg.content = Content::Text(format!("text of {id}"));
+        let msg = Envelope::typed("CHAT", "")
+            .with_id(id)
+            .in_room(room_id)
+            .with_content(&format!("text of {id}"));
         self.say(client, msg);
     }
 
@@ -107,13 +113,13 @@ impl TestCluster {
     }
 
     /// Takes the messages that the client received.
-    pub(in crate::server) fn take(&mut self, client: &End) -> Vec<Message> {
+    pub(in crate::server) fn take(&mut self, client: &End) -> Vec<Envelope> {
         self.inboxes.remove(client).unwrap_or_default()
     }
 
     /// Takes the messages that all clients received.
     #[cfg(test)]
-    pub(in crate::server) fn take_all(&mut self) -> impl Iterator<Item = Message> + use<> {
+    pub(in crate::server) fn take_all(&mut self) -> impl Iterator<Item = Envelope> + use<> {
         std::mem::take(&mut self.inboxes).into_values().flatten()
     }
 

@@ -6,9 +6,10 @@ use std::{fs, io};
 
 use serde_json::Value;
 
-use crate::domain::content::Deletion;
-use crate::domain::{Incarnation, Key, Kind, Message, NodeId};
+use crate::domain::{Incarnation, Key, NodeId};
 use crate::network::transport::Outbox;
+use crate::protocol::Envelope;
+use crate::protocol::content::Deletion;
 use crate::server::election::ElectionKind;
 use crate::server::replicated_log::LogEngine;
 use crate::server::server_node::recovery::LogOpening;
@@ -32,7 +33,7 @@ const WALL_MS: u64 = 1_800_000_000_000;
 /// The most events of one input that are used.
 const EVENTS_MAX: usize = 100;
 
-/// The server `id`, with the same names as in the examples of the protocol ([`crate::domain::wire`]).
+/// The server `id`, with the same names as in the examples of the protocol (`docs/reference/messages.md`).
 fn known_config(id: &'static str, peers: &[&str], design: &[u8]) -> NodeConfig {
     let (random, disk_id) = match id {
         "n1" => (0xcb0f, "1ab29cad602a3acf"),
@@ -118,7 +119,7 @@ impl Play {
             if number % 7 == 6 {
                 let deletion =
                     Deletion { target: format!("m{}", number - 5), ..Deletion::default() };
-                let delete = Message::of(Kind::Delete, "").with_id(format!("d{number}"));
+                let delete = Envelope::typed("DELETE", "").with_id(format!("d{number}"));
                 cluster.say(&bob, delete.in_room("lobby").with_content(&deletion));
             }
             cluster.advance(200);
@@ -144,7 +145,7 @@ impl Play {
         let mut cluster = with_blocks.map_or_else(|| Self::start(design, false), Self::with_blocks);
         let lost = with_blocks.map_or_default(|_| Self::lose_block(&mut cluster));
         let alice = cluster.client("n1", "alice");
-        cluster.join(&alice, "lobby", crate::domain::content::JoinRoom::default());
+        cluster.join(&alice, "lobby", crate::protocol::content::JoinRoom::default());
         let stranger = cluster.connect("n1");
         cluster.advance(100);
         cluster.longest_step = Some(Duration::ZERO);
@@ -157,7 +158,7 @@ impl Play {
             b'a' => self.alice = self.say(self.alice.clone(), words),
             b's' => self.stranger = self.say(self.stranger.clone(), words),
             b'u' => {
-                if let Ok(msg) = Message::decode(words) {
+                if let Ok(msg) = Envelope::decode(words) {
                     let from = ([127, 0, 0, 1], 9).into();
                     self.cluster.step(&n1, |node, step| node.handle_udp_message(&msg, from, step));
                     self.cluster.run();
@@ -189,10 +190,12 @@ impl Play {
     /// Sends `frame` to a server on a connection, in the way its reader would. Returns the same connection, or a new
     /// one if it was closed.
     fn say(&mut self, from: End, frame: &[u8]) -> End {
-        match Message::receive(frame) {
+        match Envelope::receive(frame) {
             Ok(msg) => self.cluster.say(&from, msg),
             Err(error) => {
-                self.cluster.step(&from.0, |node, step| node.refuse(from.1, &error, step));
+                self.cluster.step(&from.0, |node, step| {
+                    node.refuse(from.1, &error.message_id, &error.content, step)
+                });
                 self.cluster.run();
             }
         }
@@ -203,12 +206,12 @@ impl Play {
     fn assert_serves(&mut self) {
         self.cluster.advance(3000);
         let zoe = self.cluster.client("n1", "zoe");
-        self.cluster.join(&zoe, "zoes-room", crate::domain::content::JoinRoom::default());
+        self.cluster.join(&zoe, "zoes-room", crate::protocol::content::JoinRoom::default());
         self.cluster.advance(500);
         self.cluster.chat(&zoe, "zoes-room", "last");
         self.cluster.advance(500);
         let got = self.cluster.take(&zoe);
-        let is_answer = |msg: &Message| msg.kind() == Kind::Ack && msg.message_id == "last";
+        let is_answer = |msg: &Envelope| msg.type_name() == "ACK" && msg.message_id == "last";
         assert!(got.iter().any(is_answer), "zoe got {got:?}");
     }
 }
@@ -226,7 +229,7 @@ fn forgery(mut skipped: usize, place: usize, value: Value) -> Forgery {
         let count = count_values(&json);
         replace(&mut json, &mut (place % count), value);
         // A message that cannot be parsed would end the connection.
-        if let Ok(forged) = Message::decode(json.to_string().as_bytes()) {
+        if let Ok(forged) = Envelope::decode(json.to_string().as_bytes()) {
             *msg = forged;
         }
     })

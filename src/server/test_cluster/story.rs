@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{End, TestCluster};
-use crate::domain::{Message, NodeId};
+use crate::domain::NodeId;
+use crate::protocol::{Envelope, Message};
 
 /// An event in the story of a test ([`TestCluster::story`]).
 pub(in crate::server) enum Event {
@@ -14,9 +15,9 @@ pub(in crate::server) enum Event {
     /// The message is on the server's disk.
     Synced(NodeId, Message),
     /// A server sent a message to another one.
-    Sent(NodeId, NodeId, Message),
+    Sent(NodeId, NodeId, Envelope),
     /// A server sent a message to a client.
-    Told(End, Message),
+    Told(End, Envelope),
     /// A server closed a client's connection.
     Closed(End),
 }

@@ -1,7 +1,7 @@
 //! One server's disk hangs, is replaced for a moment, or is copied. The others go on.
 
 use super::old_copies::{IDS, say, start};
-use crate::domain::content::JoinRoom;
+use crate::protocol::content::JoinRoom;
 use crate::server::test_cluster::{TestCluster, got};
 
 /// Three servers, and their ids with the leader first.

@@ -8,28 +8,32 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 use parking_lot::Mutex;
 
-use crate::domain::content::DiscoveryContent;
 use crate::domain::fast_map::FastHash;
-use crate::domain::{Incarnation, Message, NodeId, Room, StampedChat};
+use crate::domain::{Incarnation, NodeId};
 use crate::network::{ConnectionManager, TCPConnection, UDPHandler};
+use crate::protocol::content::{DiscoveryContent, JoinRoom};
+use crate::protocol::{Message, StampedChat};
 use crate::server::core::failure_detector::{ClientTimer, ServerTimer};
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::room::Room;
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::election::ElectionModule;
 use crate::server::ring::multicast::CausalMulticastHandler;
 use crate::server::{FailureDetector, ServerNode, Step};
 
 type Connections<K> = Mutex<BTreeMap<K, Arc<TCPConnection>>>;
-type HandleJoinRoom = fn(&mut ServerNode, Request<'_>) -> Handled;
+type HandleJoinRoom = fn(&mut ServerNode, Incoming<'_>, &JoinRoom) -> Handled;
 type Deliver = fn(&mut CausalMulticastHandler, &StampedChat, &mut Room, &Step<'_>) -> Option<usize>;
 type ServerDiscovery = fn(&mut Core, &DiscoveryContent, Option<&NodeId>, &Step<'_>);
-type ClientDiscovery = fn(&mut Core, &str, usize, &Message, SocketAddr, &Step<'_>);
+type ClientDiscovery =
+    fn(&mut Core, &str, usize, &Message<DiscoveryContent>, SocketAddr, &Step<'_>);
 
 #[test]
 fn every_private_method_of_the_class_diagram_has_a_method_of_its_name() {
     let _: fn(&mut Core, &Step<'_>) = Core::broadcast_server_discovery;
     let _: ServerDiscovery = Core::handle_server_discovery;
     let _: ClientDiscovery = Core::handle_client_discovery;
-    let _: fn(&Core, &Message, usize, SocketAddr, &Step<'_>) = Core::send_rooms_to_client;
+    let _: fn(&Core, &Message<DiscoveryContent>, usize, SocketAddr, &Step<'_>) =
+        Core::send_rooms_to_client;
     let _: fn(&mut ServerNode, &Step<'_>) = ServerNode::recompute_ring;
     let _: HandleJoinRoom = ServerNode::handle_join_room;
     let _: Deliver = CausalMulticastHandler::deliver_and_multicast;

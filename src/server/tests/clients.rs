@@ -2,18 +2,14 @@
 //! [`server_node`](crate::server::server_node)).
 
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::{
-    ClientJoin, ClusterStatus, ErrorContent, JoinRoom, Position, Presence, Welcome,
-};
-use crate::domain::{Content, Kind, Message, Secret, VectorClock};
-use crate::error::RequestError;
-use crate::server::core::PeerMessage;
+use crate::domain::{Secret, VectorClock};
+use crate::protocol::content::{ClientJoin, ClusterStatus, JoinRoom, Position, Presence, Welcome};
+use crate::protocol::{Envelope, Message, PeerMessage, Refusal};
+use crate::server::core::FromPeer;
 use crate::server::test_cluster::{End, TestCluster, codes, config, got};
 
-fn chat(id: &str, room_id: &str) -> Message {
-    let mut msg = Message::of(Kind::Chat, "").with_id(id).in_room(room_id);
-    msg.content = "text".into();
-    msg
+fn chat(id: &str, room_id: &str) -> Envelope {
+    Envelope::typed("CHAT", "").with_id(id).in_room(room_id).with_content("text")
 }
 
 #[test]
@@ -40,18 +36,17 @@ fn a_starting_server_lets_a_client_wait_rather_than_turn_it_away() {
 fn each_wrong_request_has_its_code_and_the_connection_stays() {
     let mut cluster = TestCluster::of(&["n1"]);
     let alice = cluster.member("n1", "alice", "lobby");
-    let mut object = chat("m", "lobby");
-    object.content = Content::object(&JoinRoom::default());
+    let object = chat("m", "lobby").with_content(&JoinRoom::default());
     let table = [
         (chat("m", "elsewhere"), "NOT_A_MEMBER"),
         (chat("m", ""), "MISSING_FIELD"),
         (chat("", "lobby"), "MISSING_FIELD"),
         (chat("m", "a\tb"), "INVALID_NAME"),
         (object, "MISSING_FIELD"),
-        (Message::of(Kind::JoinRoom, "").in_room("x".repeat(65)), "INVALID_NAME"),
-        (Message::of(Kind::JoinRoom, ""), "MISSING_FIELD"),
-        (Message::of(Kind::LeaveRoom, "").in_room("elsewhere"), "NOT_A_MEMBER"),
-        (Message::of(Kind::Election, ""), "UNEXPECTED_TYPE"),
+        (Envelope::typed("JOIN_ROOM", "").in_room("x".repeat(65)), "INVALID_NAME"),
+        (Envelope::typed("JOIN_ROOM", ""), "MISSING_FIELD"),
+        (Envelope::typed("LEAVE_ROOM", "").in_room("elsewhere"), "NOT_A_MEMBER"),
+        (Envelope::typed("ELECTION", ""), "UNEXPECTED_TYPE"),
     ];
     for (msg, code) in table {
         cluster.say(&alice, msg.clone());
@@ -67,7 +62,7 @@ fn before_client_join_only_questions_are_answered() {
     let stranger = cluster.connect("n1");
     cluster.say(&stranger, chat("m", "lobby"));
     assert_eq!(got(&mut cluster, &stranger), ["ERROR JOIN_FIRST"]);
-    cluster.say(&stranger, Message::of(Kind::Status, "").with_id("s"));
+    cluster.say(&stranger, Envelope::typed("STATUS", "").with_id("s"));
     assert_eq!(got(&mut cluster, &stranger), ["STATUS"]);
     cluster.advance(11_000);
     assert_eq!(got(&mut cluster, &stranger), ["ERROR HELLO_TIMEOUT"]);
@@ -87,8 +82,8 @@ fn who_says_nothing_is_told_which_side_that_was() {
     cluster.advance(11_000);
     let mut reason = |end| {
         let told = cluster.take(end);
-        let error: ErrorContent = told[0].content.parse().unwrap();
-        assert_eq!(error.code, "HELLO_TIMEOUT");
+        let error: Refusal = told[0].content.parse().unwrap();
+        assert_eq!(error.code.as_str(), "HELLO_TIMEOUT");
         error.reason
     };
     let said = reason(&caller);
@@ -101,14 +96,12 @@ fn who_says_nothing_is_told_which_side_that_was() {
 fn a_frame_that_could_not_be_read_closes_the_connection_when_its_error_says_so() {
     let mut cluster = TestCluster::of(&["n1"]);
     let alice = cluster.member("n1", "alice", "lobby");
-    for (error, closed) in [
-        (RequestError::UnknownType { message_id: "m".into(), name: "X".into() }, false),
-        (RequestError::InvalidJson { reason: "x".into() }, true),
-    ] {
+    for (error, closed) in [(Refusal::unknown_type("X"), false), (Refusal::invalid_json("x"), true)]
+    {
         let mut batch = crate::network::Batch::default();
-        batch.push(Err(error.clone()));
+        batch.push(Err(Message::new("", error.clone()).with_id("m").into()));
         cluster.step(&alice.0, |node, step| node.process_next(alice.1, &batch, 0, step));
-        assert_eq!(got(&mut cluster, &alice), [format!("ERROR {}", error.code())]);
+        assert_eq!(got(&mut cluster, &alice), [format!("ERROR {}", error.code)]);
         assert_eq!(cluster.is_closed(&alice), closed);
     }
 }
@@ -120,11 +113,11 @@ fn a_name_in_use_is_refused_on_every_server() {
     for id in ["n1", "n2"] {
         let other = cluster.connect(id);
         let join = ClientJoin::default();
-        cluster.say(&other, Message::of(Kind::ClientJoin, "alice").with_content(&join));
+        cluster.say(&other, Envelope::typed("CLIENT_JOIN", "alice").with_content(&join));
         // She confirms that she is still connected.
         cluster.advance(100);
         assert!(got(&mut cluster, &alice).contains(&"HEARTBEAT".to_string()), "over {id}");
-        cluster.say(&alice, Message::of(Kind::Heartbeat, ""));
+        cluster.say(&alice, Envelope::typed("HEARTBEAT", ""));
         cluster.advance(1800);
         assert!(!cluster.is_closed(&other), "{id}");
         cluster.advance(300);
@@ -140,7 +133,7 @@ fn a_silent_client_loses_its_name_to_one_who_wants_it_and_one_who_leaves_gives_i
         let hangs = cluster.member("n1", "alice", "lobby");
         let wants = |cluster: &mut TestCluster| {
             let other = cluster.connect(id);
-            let join = Message::of(Kind::ClientJoin, "alice").with_id("hello");
+            let join = Envelope::typed("CLIENT_JOIN", "alice").with_id("hello");
             cluster.say(&other, join);
             other
         };
@@ -153,7 +146,7 @@ fn a_silent_client_loses_its_name_to_one_who_wants_it_and_one_who_leaves_gives_i
         assert_eq!(got(&mut cluster, &second).last().unwrap(), "ACK", "on {id}");
         let third = wants(&mut cluster);
         cluster.advance(200);
-        cluster.say(&second, Message::of(Kind::ClientLeave, ""));
+        cluster.say(&second, Envelope::typed("CLIENT_LEAVE", ""));
         cluster.advance(200);
         assert_eq!(got(&mut cluster, &third), ["ACK"], "on {id}");
     }
@@ -169,7 +162,7 @@ fn what_others_say_wakes_few_of_those_who_wait() {
     let crowd: Vec<End> = (0..50)
         .map(|number| {
             let other = cluster.connect("n1");
-            cluster.say(&other, Message::of(Kind::ClientJoin, "alice"));
+            cluster.say(&other, Envelope::typed("CLIENT_JOIN", "alice"));
             let behind = cluster.client("n1", &format!("user{number}"));
             let after = Some(Position::Clock(unknown.clone()));
             cluster.join(&behind, "lobby", JoinRoom { after, ..JoinRoom::default() });
@@ -177,7 +170,7 @@ fn what_others_say_wakes_few_of_those_who_wait() {
         })
         .collect();
     cluster.advance(100);
-    cluster.say(&alice, Message::of(Kind::Heartbeat, ""));
+    cluster.say(&alice, Envelope::typed("HEARTBEAT", ""));
     cluster.advance(900);
     let before = cluster.resumes;
     for number in 0..100 {
@@ -203,10 +196,10 @@ fn nothing_that_others_are_shown_makes_them_the_session() {
     let session = Secret::named("alice").session_id();
     let bob = cluster.member("n2", "bob", "lobby");
     cluster.chat(&alice, "lobby", &format!("{session}-1"));
-    cluster.say(&bob, Message::of(Kind::Status, ""));
+    cluster.say(&bob, Envelope::typed("STATUS", ""));
     cluster.hang_up(&alice);
     cluster.advance(5000);
-    let mut shown: String = cluster.take(&bob).iter().map(Message::serialize).collect();
+    let mut shown: String = cluster.take(&bob).iter().map(Envelope::serialize).collect();
     assert!(shown.contains(&session), "it is public: {shown}");
     shown.push_str(&cluster.step(&"n2".into(), |node, _| format!("{node:?}")));
     let secret = serde_json::to_string(&Secret::named("alice")).unwrap();
@@ -218,10 +211,10 @@ fn nothing_that_others_are_shown_makes_them_the_session() {
             let join = format!(
                 r#"{{"type":"CLIENT_JOIN","sender_id":"eve","content":{{"{field}":"{id}"}}}}"#
             );
-            cluster.say(&eve, Message::deserialize(&join).unwrap());
+            cluster.say(&eve, Envelope::deserialize(&join).unwrap());
             let welcome: Welcome = cluster.take(&eve)[0].content.parse().unwrap();
             assert!(!shown.contains(&welcome.session), "{field} {id}");
-            cluster.say(&eve, Message::of(Kind::ClientLeave, ""));
+            cluster.say(&eve, Envelope::typed("CLIENT_LEAVE", ""));
         }
     }
     let alice = cluster.client("n1", "alice");
@@ -247,7 +240,7 @@ fn others_see_who_comes_and_goes_on_whichever_server() {
     let alice = cluster.member("n1", "alice", "lobby");
     let bob = cluster.member("n2", "bob", "lobby");
     assert_eq!(got(&mut cluster, &alice), ["JOIN_ROOM bob"]);
-    cluster.say(&bob, Message::of(Kind::LeaveRoom, "").with_id("l").in_room("lobby"));
+    cluster.say(&bob, Envelope::typed("LEAVE_ROOM", "").with_id("l").in_room("lobby"));
     assert_eq!(got(&mut cluster, &bob), ["ACK l"]);
     assert_eq!(got(&mut cluster, &alice), ["LEAVE_ROOM bob"]);
 }
@@ -277,7 +270,7 @@ fn a_client_that_leaves_says_so_and_is_gone_at_once() {
     let alice = cluster.member("n1", "alice", "lobby");
     let bob = cluster.member("n2", "bob", "lobby");
     cluster.take(&alice);
-    cluster.say(&bob, Message::of(Kind::ClientLeave, "").with_id("bye"));
+    cluster.say(&bob, Envelope::typed("CLIENT_LEAVE", "").with_id("bye"));
     assert_eq!(got(&mut cluster, &bob), ["ACK bye"]);
     assert_eq!(got(&mut cluster, &alice), ["LEAVE_ROOM bob"]);
     let again = cluster.member("n1", "bob", "lobby");
@@ -290,7 +283,7 @@ fn a_silent_client_is_asked_and_then_closed() {
     let alice = cluster.member("n1", "alice", "lobby");
     cluster.advance(11_000);
     assert_eq!(got(&mut cluster, &alice), ["HEARTBEAT"]);
-    cluster.say(&alice, Message::of(Kind::Heartbeat, ""));
+    cluster.say(&alice, Envelope::typed("HEARTBEAT", ""));
     cluster.advance(25_000);
     assert_eq!(got(&mut cluster, &alice), ["HEARTBEAT"]);
     cluster.advance(10_000);
@@ -303,7 +296,7 @@ fn a_heartbeat_with_an_id_is_a_question_and_one_without_an_answer() {
     let mut cluster = TestCluster::of(&["n1"]);
     let alice = cluster.member("n1", "alice", "lobby");
     for (id, answers) in [("there?", &["ACK there?"][..]), ("", &[])] {
-        cluster.say(&alice, Message::of(Kind::Heartbeat, "").with_id(id));
+        cluster.say(&alice, Envelope::typed("HEARTBEAT", "").with_id(id));
         assert_eq!(got(&mut cluster, &alice), answers, "{id:?}");
     }
 }
@@ -317,7 +310,7 @@ fn a_full_disk_refuses_writes_and_serves_reads() {
     cluster.log_of("n1").set_fault(Some("No space left on device"));
     cluster.chat(&alice, "lobby", "m2");
     let told = cluster.take(&alice);
-    let error: ErrorContent = told[0].content.parse().unwrap();
+    let error: Refusal = told[0].content.parse().unwrap();
     assert_eq!((error.code.as_str(), error.retryable), ("STORAGE_FULL", true));
     cluster.join(&alice, "lobby", JoinRoom::default());
     assert_eq!(got(&mut cluster, &alice), ["ACK", "CHAT m1"]);
@@ -345,7 +338,7 @@ fn without_a_leader_a_new_room_is_waited_for_and_then_refused_as_retryable() {
 fn a_name_clash_after_a_partition_is_settled_for_the_lower_server() {
     let mut cluster = TestCluster::of(&["n1", "n2"]);
     let alice = cluster.member("n2", "alice", "lobby");
-    let mut join = Message::of(Kind::ClientJoin, "alice");
+    let mut join = Envelope::typed("CLIENT_JOIN", "alice");
     join = join.with_content(&Presence {
         session: "other".into(),
         logged_in: false,
@@ -358,7 +351,8 @@ fn a_name_clash_after_a_partition_is_settled_for_the_lower_server() {
     });
     cluster.step(&"n2".into(), |node, step| {
         let presence: Presence = join.content.parse().unwrap();
-        node.handle_presence(PeerMessage { from: &"n1".into(), msg: &join, step }, &presence);
+        let msg = &PeerMessage::of_ring(&join).unwrap();
+        node.handle_presence(FromPeer { from: &"n1".into(), msg, step }, &presence);
     });
     assert_eq!(got(&mut cluster, &alice), ["ERROR NAME_IN_USE"]);
     assert!(cluster.is_closed(&alice));
@@ -370,7 +364,7 @@ fn status_tells_the_cluster_and_one_room_when_asked() {
     let alice = cluster.member("n1", "alice", "lobby");
     cluster.chat(&alice, "lobby", "m1");
     cluster.take(&alice);
-    cluster.say(&alice, Message::of(Kind::Status, "").in_room("lobby"));
+    cluster.say(&alice, Envelope::typed("STATUS", "").in_room("lobby"));
     let told = cluster.take(&alice);
     assert_eq!(codes(&told), ["STATUS"]);
     let status: ClusterStatus = told[0].content.parse().unwrap();
@@ -382,7 +376,7 @@ fn status_tells_the_cluster_and_one_room_when_asked() {
         (&["alice".into()][..], 1)
     );
     assert!(status.rooms[0].replicas.len() >= 2);
-    cluster.say(&alice, Message::of(Kind::Status, "").in_room("nowhere"));
+    cluster.say(&alice, Envelope::typed("STATUS", "").in_room("nowhere"));
     let none: ClusterStatus = cluster.take(&alice)[0].content.parse().unwrap();
     assert!(none.rooms.is_empty());
 }
@@ -421,7 +415,7 @@ fn the_name_of_a_lost_client_is_kept_for_its_secret_on_every_server() {
         let mut cluster = TestCluster::of(&["n1", "n2"]);
         let wants = |cluster: &mut TestCluster| {
             let other = cluster.connect(id);
-            cluster.say(&other, Message::of(Kind::ClientJoin, "alice").with_id("hello"));
+            cluster.say(&other, Envelope::typed("CLIENT_JOIN", "alice").with_id("hello"));
             other
         };
         let alice = cluster.member("n1", "alice", "lobby");
@@ -470,7 +464,7 @@ fn a_connection_that_was_given_up_does_not_replace_a_later_one() {
             connection: Some(connection),
             ..ClientJoin::default()
         };
-        Message::of(Kind::ClientJoin, "alice").with_id("hello").with_content(&join)
+        Envelope::typed("CLIENT_JOIN", "alice").with_id("hello").with_content(&join)
     };
     let (early, late) = (cluster.connect("n1"), cluster.connect("n2"));
     cluster.say(&late, join(2));
@@ -489,7 +483,7 @@ fn a_session_lives_on_one_server_however_far_its_client_counts() {
         connection: Some(NUMBER_MAX),
         ..ClientJoin::default()
     };
-    let join = Message::of(Kind::ClientJoin, "alice").with_id("hello").with_content(&join);
+    let join = Envelope::typed("CLIENT_JOIN", "alice").with_id("hello").with_content(&join);
     let (one, other) = (cluster.connect("n1"), cluster.connect("n2"));
     cluster.say(&one, join.clone());
     cluster.say(&other, join);

@@ -2,9 +2,10 @@
 
 use super::old_copies::{IDS, say, start};
 use super::tampered::{assert_whole, stopped};
-use crate::domain::content::MemberContent;
-use crate::domain::raft_content::Configuration;
-use crate::domain::{Kind, Message, Term};
+use crate::domain::Term;
+use crate::protocol::content::MemberContent;
+use crate::protocol::content::raft::Configuration;
+use crate::protocol::{Envelope, Message, RecordType};
 use crate::server::test_cluster::TestCluster;
 
 /// A cluster that began with n1 alone and has three voters now, and the log of n1 from its first day.
@@ -21,7 +22,7 @@ fn grown(design: &str) -> (TestCluster, Vec<Message>) {
         cluster.advance(3000);
         let operator = cluster.connect("n1");
         let add = MemberContent::Add { id: id.into(), address: None };
-        let msg = Message::of(Kind::Member, "").with_id("m").with_content(&add);
+        let msg = Envelope::typed("MEMBER", "").with_id("m").with_content(&add);
         cluster.say(&operator, msg);
         cluster.advance(3000);
     }
@@ -116,7 +117,7 @@ fn a_server_whose_log_names_it_as_the_only_voter_does_not_replace_the_log_of_the
         let disk = start(design, "n1", 1, 1).disk_id;
         let alone =
             Configuration { voters: [("n1".into(), disk)].into(), ..Configuration::default() };
-        let mut forged = Message::of(Kind::Members, "n1").with_content(&alone);
+        let mut forged = Message::of(RecordType::Members, "n1").with_content(&alone);
         forged.seq = Some(last + 1);
         forged.term = Some(Term { counter: 1000, leader: "n1.9-0000".into() });
         records.push(forged);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::domain::{Kind, Message};
+use crate::protocol::Envelope;
 use crate::server::test_cluster::{TestCluster, got};
 
 const PROTOCOL: &str = include_str!("../../../docs/integrate/protocol.md");
@@ -17,14 +17,13 @@ fn the_protocol_lists_exactly_the_types_that_need_no_client_join() {
         .collect();
 
     let mut cluster = TestCluster::of(&["n1"]);
-    let mut is_accepted = |kind: Kind| {
+    let mut is_accepted = |kind: &'static str| {
         let stranger = cluster.connect("n1");
-        cluster.say(&stranger, Message::of(kind, "").with_id("m"));
+        cluster.say(&stranger, Envelope::typed(kind, "").with_id("m"));
         got(&mut cluster, &stranger) != ["ERROR JOIN_FIRST"]
     };
     // ERROR is no request: it is how another server refuses a connection that this server has dialled.
-    let requests = Kind::ALL.iter().filter(|kind| !matches!(kind, Kind::ClientJoin | Kind::Error));
-    let accepted: BTreeSet<_> =
-        requests.filter(|kind| is_accepted(**kind)).map(|kind| kind.as_str()).collect();
+    let requests = Envelope::type_names().filter(|kind| !matches!(*kind, "CLIENT_JOIN" | "ERROR"));
+    let accepted: BTreeSet<_> = requests.filter(|kind| is_accepted(kind)).collect();
     assert_eq!(accepted, documented);
 }

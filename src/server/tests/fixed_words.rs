@@ -53,7 +53,7 @@ fn source(path: &Path) -> String {
 
 fn assert_servers_say(phrases: impl IntoIterator<Item = String>) {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let source = source(&root.join("domain")) + &source(&root.join("server"));
+    let source = ["domain", "protocol", "server"].map(|folder| source(&root.join(folder))).concat();
     let missing: Vec<String> =
         phrases.into_iter().filter(|phrase| !source.contains(phrase)).collect();
     assert!(missing.is_empty(), "these words have changed: {missing:#?}");

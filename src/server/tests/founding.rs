@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::domain::content::DiscoveryContent;
-use crate::domain::{ClusterId, Incarnation, Kind, Message};
+use crate::domain::{ClusterId, Incarnation};
 use crate::network::ConnId;
+use crate::protocol::content::DiscoveryContent;
+use crate::protocol::{Envelope, Message, Refusal};
 use crate::server::settings::NodeConfig;
 use crate::server::test_cluster::{TestCluster, config, got};
 
@@ -23,8 +24,8 @@ fn ring_of(cluster: &TestCluster, id: &str) -> Vec<String> {
 }
 
 /// A server announces itself over UDP.
-fn datagram(incarnation: &str, cluster_id: Option<ClusterId>, address: &str) -> Message {
-    Message::of(Kind::Discovery, "x").with_content(&DiscoveryContent::Server {
+fn datagram(incarnation: &str, cluster_id: Option<ClusterId>, address: &str) -> Envelope {
+    Envelope::typed("DISCOVERY", "x").with_content(&DiscoveryContent::Server {
         cluster: "test".into(),
         cluster_id,
         design: "ring".into(),
@@ -33,7 +34,7 @@ fn datagram(incarnation: &str, cluster_id: Option<ClusterId>, address: &str) -> 
     })
 }
 
-fn receive(cluster: &mut TestCluster, id: &str, msg: &Message) {
+fn receive(cluster: &mut TestCluster, id: &str, msg: &Envelope) {
     let from = ([127, 0, 0, 1], 4242).into();
     cluster.step(&id.parse().unwrap(), |node, step| node.handle_udp_message(msg, from, step));
 }
@@ -134,8 +135,9 @@ fn the_id_is_on_disk_before_any_message_of_the_cluster() {
     cluster.advance(300);
     let id = cluster.node("n1").cluster_id();
     for server in ["n1", "n2"] {
-        let types: Vec<Kind> = cluster.log_of(server).records().iter().map(Message::kind).collect();
-        assert_eq!(types, [Kind::Members, Kind::Chat], "{server}");
+        let types: Vec<_> =
+            cluster.log_of(server).records().iter().map(Message::type_name).collect();
+        assert_eq!(types, ["MEMBERS", "CHAT"], "{server}");
         // Whatever part of the log survives a crash, the server belongs to this cluster or has none of its messages.
         cluster.restart(server);
         assert_eq!(cluster.node(server).cluster_id(), id, "{server}");
@@ -215,9 +217,8 @@ fn a_newcomer_whose_id_is_taken_where_discovery_leads_founds_its_own_cluster() {
     node.handle_udp_message(&datagram("n1.1-0000", first, "n1:1"), from, &step);
     node.tick_timeouts(&step);
     node.handle_join(ConnId(1), from, Some("n1:1".into()), &step);
-    let refusal =
-        crate::error::RequestError::NodeIdInUse { id: "n1".into(), address: "n1:1".into() };
-    node.process_message(ConnId(1), &refusal.to_message("n1"), &step);
+    let refusal = Refusal::node_id_in_use("n1", "n1:1");
+    node.process_message(ConnId(1), &refusal.to_message("n1", "").to_envelope(), &step);
     let later = crate::server::Step { now: now + std::time::Duration::from_secs(2), ..step };
     node.tick_timeouts(&later);
     assert_eq!(node.fatal(), None);
@@ -229,7 +230,7 @@ fn an_answer_over_udp_is_no_longer_than_the_question_and_few_are_given() {
     let mut cluster = TestCluster::of(&["n1", "n2"]);
     let mut answers = |padding: usize| {
         let ask = DiscoveryContent::Client { cluster: "test".into(), padding: "-".repeat(padding) };
-        let ask = Message::of(Kind::Discovery, "").with_id("q").with_content(&ask);
+        let ask = Envelope::typed("DISCOVERY", "").with_id("q").with_content(&ask);
         receive(&mut cluster, "n1", &ask);
         let answers = cluster.take(&("n1".into(), ConnId(0)));
         let long = answers.iter().find(|answer| answer.to_frame().len() > ask.to_frame().len());

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::domain::content::{JoinRoom, Joined, Position};
-use crate::domain::{Kind, Message, NodeId, VectorClock};
+use crate::domain::{NodeId, VectorClock};
+use crate::protocol::Envelope;
+use crate::protocol::content::{JoinRoom, Joined, Position};
 use crate::server::ring::Ring;
 use crate::server::test_cluster::{TestCluster, codes, config, got};
 
@@ -33,13 +34,13 @@ fn chats(numbers: std::ops::Range<usize>) -> Vec<String> {
 }
 
 /// What a new member of `id` receives when it asks for `history`, or for the messages `after` a position.
-fn read(cluster: &mut TestCluster, id: &str, name: &str, join: JoinRoom) -> Vec<Message> {
+fn read(cluster: &mut TestCluster, id: &str, name: &str, join: JoinRoom) -> Vec<Envelope> {
     let reader = cluster.client(id, name);
     cluster.take(&reader);
     cluster.join(&reader, "lobby", join);
     cluster.advance(500);
     let mut told = cluster.take(&reader);
-    told.retain(|msg| msg.kind() != Kind::Heartbeat);
+    told.retain(|msg| msg.type_name() != "HEARTBEAT");
     let joined: Joined = told.remove(0).content.parse().unwrap();
     assert_eq!(joined.history as usize, told.len());
     told
@@ -102,8 +103,8 @@ fn what_a_session_says_twice_under_one_id_reads_alike_on_all_servers() {
         cluster.join(&alice, "lobby", last(0));
         cluster.advance(500);
         for message_id in ids {
-            let chat = Message::of(Kind::Chat, "").with_id(message_id).in_room("lobby");
-            cluster.say(&alice, Message { content: id.into(), ..chat });
+            let chat = Envelope::typed("CHAT", "").with_id(message_id).in_room("lobby");
+            cluster.say(&alice, chat.with_content(id));
         }
     };
     cluster.cut("n1", "n2");
@@ -144,8 +145,8 @@ fn members_are_shown_what_a_start_found_before_anything_new_and_before_acks() {
     let alice = cluster.client("n1", "alice");
     cluster.join(&alice, "lobby", last(0));
     cluster.take(&alice);
-    let mut chat = Message::of(Kind::Chat, "alice").with_id("m5").in_room("lobby");
-    chat.content = "at last".into();
+    let chat =
+        Envelope::typed("CHAT", "alice").with_id("m5").in_room("lobby").with_content("at last");
     cluster.step(&alice.0, |node, step| {
         // Simulate that another server confirms only now that it holds the history.
         let known = node.parts::<Ring>().unwrap().0.causal_multicast_handler.replication("lobby");

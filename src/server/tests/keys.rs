@@ -1,10 +1,10 @@
 //! Which messages are accepted from servers, operators and strangers if the cluster has a key. TLS decides who has it
 //! ([`network::tls`](crate::network::tls)).
 
-use crate::domain::content::{ClusterStatus, DiscoveryContent, MemberContent};
-use crate::domain::{Key, Kind, Message};
-use crate::error::RequestError;
+use crate::domain::Key;
 use crate::network::ConnId;
+use crate::protocol::content::{ClusterStatus, DiscoveryContent, MemberContent};
+use crate::protocol::{Envelope, Refusal};
 use crate::server::settings::NodeConfig;
 use crate::server::test_cluster::{End, TestCluster, config, got};
 
@@ -33,7 +33,7 @@ fn cluster(design: &str, ids: &[&str]) -> TestCluster {
 }
 
 /// The HELLO of the server `id`.
-fn hello_of(cluster: &TestCluster, id: &str) -> Message {
+fn hello_of(cluster: &TestCluster, id: &str) -> Envelope {
     crate::server::ServerNode::new(config(id, &[], 1), cluster.now()).hello(ConnId(0))
 }
 
@@ -66,18 +66,18 @@ fn servers_with_the_same_key_find_each_other_and_those_with_another_or_none_stay
 fn a_stranger_is_refused_before_it_is_told_anything_and_may_read_what_everyone_may() {
     let mut cluster = cluster("raft", &["n1", "n2", "n3"]);
     let remove =
-        Message::of(Kind::Member, "").with_content(&MemberContent::Remove { id: "n2".into() });
+        Envelope::typed("MEMBER", "").with_content(&MemberContent::Remove { id: "n2".into() });
     for claim in [hello_of(&cluster, "n9"), remove] {
         let stranger = cluster.connect("n1");
         cluster.say(&stranger, claim);
         assert_eq!(got(&mut cluster, &stranger), ["ERROR KEY_NEEDED"]);
         assert!(cluster.is_closed(&stranger));
     }
-    let list = Message::of(Kind::Member, "").with_content(&MemberContent::List);
-    for question in [list, Message::of(Kind::Status, "")] {
+    let list = Envelope::typed("MEMBER", "").with_content(&MemberContent::List);
+    for question in [list, Envelope::typed("STATUS", "")] {
         let stranger = cluster.connect("n1");
         cluster.say(&stranger, question.clone());
-        assert_eq!(got(&mut cluster, &stranger), [question.kind().as_str()]);
+        assert_eq!(got(&mut cluster, &stranger), [question.type_name()]);
     }
     assert!(!cluster.node("n1").servers.contains_key(&"n9".into()));
 }
@@ -93,13 +93,13 @@ fn a_server_with_the_key_is_accepted() {
 
 #[test]
 fn only_a_proven_refusal_ends_a_server_that_starts() {
-    let taken = RequestError::NodeIdInUse { id: "n2".into(), address: "n9:1".into() };
+    let taken = Refusal::node_id_in_use("n2", "n9:1");
     for (key, ends) in [(key(1), false), (None, true)] {
         let mut cluster = TestCluster::default();
         cluster.start(keyed("n2", &["n9"], key));
         let addr = ([127, 0, 0, 1], 1).into();
         let conn = ConnId(77);
-        let refusal = taken.to_message("n9");
+        let refusal = taken.to_message("n9", "").to_envelope();
         cluster.step(&"n2".into(), |node, step| {
             node.handle_join(conn, addr, Some("n9:1".into()), step);
             node.process_message(conn, &refusal, step);
@@ -114,7 +114,7 @@ fn an_operator_with_the_key_changes_the_members() {
     for (id, wanted) in [("n9", "ERROR CHANGE_REFUSED"), ("n1", "MEMBER")] {
         let end = operator(&mut cluster, "n2");
         let remove = MemberContent::Remove { id: id.into() };
-        cluster.say(&end, Message::of(Kind::Member, "").with_id("m").with_content(&remove));
+        cluster.say(&end, Envelope::typed("MEMBER", "").with_id("m").with_content(&remove));
         cluster.advance(1000);
         assert!(got(&mut cluster, &end).contains(&wanted.to_string()), "{id}");
     }
@@ -129,9 +129,9 @@ fn where_there_is_a_key_only_clients_and_its_holders_hear_of_rooms() {
         let alice = cluster.member("n1", "alice", "plans");
         cluster.take(&alice);
         let questions = [
-            Message::of(Kind::Status, ""),
-            Message::of(Kind::Status, "").in_room("plans"),
-            Message::of(Kind::Discovery, "").with_content(&DiscoveryContent::Client {
+            Envelope::typed("STATUS", ""),
+            Envelope::typed("STATUS", "").in_room("plans"),
+            Envelope::typed("DISCOVERY", "").with_content(&DiscoveryContent::Client {
                 cluster: "test".into(),
                 padding: String::new(),
             }),
@@ -141,8 +141,8 @@ fn where_there_is_a_key_only_clients_and_its_holders_hear_of_rooms() {
             for (end, is_told) in [(&stranger, is_told), (&alice, true)] {
                 cluster.say(end, question.clone());
                 let answer = cluster.take(end).pop().unwrap();
-                assert_eq!(answer.kind(), question.kind());
-                let text = format!("{:?}", answer.content);
+                assert_eq!(answer.type_name(), question.type_name());
+                let text = answer.content.object().unwrap();
                 assert_eq!(text.contains("plans"), is_told, "{text}");
             }
         }
@@ -151,7 +151,7 @@ fn where_there_is_a_key_only_clients_and_its_holders_hear_of_rooms() {
     let alice = cluster.member("n1", "alice", "plans");
     cluster.take(&alice);
     let end = operator(&mut cluster, "n1");
-    cluster.say(&end, Message::of(Kind::Status, ""));
+    cluster.say(&end, Envelope::typed("STATUS", ""));
     let status: ClusterStatus = cluster.take(&end)[0].content.parse().unwrap();
     assert_eq!((status.rooms[0].members.len(), status.hidden_rooms), (1, None));
 }

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use crate::domain::{Kind, Message};
+use crate::protocol::Envelope;
 use crate::server::terms::term_limit;
 use crate::server::test_cluster::{End, TestCluster, config, got};
 use crate::system::threads::Threads;
+use crate::testing::message_types;
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
 
@@ -27,7 +28,7 @@ fn lie(cluster: &mut TestCluster, id: &str, design: &str, lines: &[String]) {
         r#"{{"type":"HELLO","sender_id":"n9","content":{{"cluster":"test","design":"{design}","id":"n9","disk_id":"d","incarnation":"n9.1-0000","address":"n9:1","version":"0","term":null}}}}"#
     );
     for line in std::iter::once(&hello).chain(lines) {
-        cluster.say(&liar, Message::deserialize(line).unwrap());
+        cluster.say(&liar, Envelope::deserialize(line).unwrap());
     }
     cluster.advance(200);
     cluster.hang_up(&liar);
@@ -138,11 +139,11 @@ fn a_reader_has_stack_for_whatever_is_nested() {
         let mut cluster = TestCluster::of(&["n1"]);
         for (open, close) in [("{\"version\":", "}"), ("{\"metadata\":", "}"), ("[", "]")] {
             let nested = format!("{}null{}", open.repeat(120), close.repeat(120));
-            for kind in Kind::ALL {
+            for kind in message_types::all() {
                 for content in [&nested, &format!(r#"{{"x":{nested},"kind":"list"}}"#)] {
                     let line =
                         format!(r#"{{"type":"{kind}","sender_id":"n9","content":{content}}}"#);
-                    if Message::deserialize(&line).is_ok() {
+                    if Envelope::deserialize(&line).is_ok() {
                         lie(&mut cluster, "n1", "ring", &[line]);
                     }
                 }

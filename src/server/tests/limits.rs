@@ -1,10 +1,11 @@
 //! Limits on the work that one client can cause (`limits`).
 
-use crate::domain::content::{
+use crate::domain::VectorClock;
+use crate::protocol::content::{
     AccountContent, ClientJoin, ClusterStatus, Deletion, JoinRoom, Limit, Position, Profile,
     Rename, Role, StatusRequest, UsersRequest,
 };
-use crate::domain::{Kind, Message, VectorClock};
+use crate::protocol::{Envelope, Message};
 use crate::server::settings::ClientLimits;
 use crate::server::test_cluster::{End, TestCluster, add_account, config, got};
 
@@ -52,10 +53,8 @@ fn nobody_makes_more_rooms_than_the_settings_allow() {
 }
 
 /// A CHAT whose text has this length in `bytes`.
-fn chat(id: &str, bytes: usize) -> Message {
-    let mut chat = Message::of(Kind::Chat, "").with_id(id).in_room("lobby");
-    chat.content = "x".repeat(bytes).as_str().into();
-    chat
+fn chat(id: &str, bytes: usize) -> Envelope {
+    Envelope::typed("CHAT", "").with_id(id).in_room("lobby").with_content(&"x".repeat(bytes))
 }
 
 /// A client on another machine than the others.
@@ -64,7 +63,7 @@ fn client_from(cluster: &mut TestCluster, ip: [u8; 4], name: &str, join: &Client
     cluster.step(&client.0, |node, _| {
         node.conns.get_mut(&client.1).unwrap().addr = (ip, 9).into();
     });
-    cluster.say(&client, Message::of(Kind::ClientJoin, name).with_id("j").with_content(join));
+    cluster.say(&client, Envelope::typed("CLIENT_JOIN", name).with_id("j").with_content(join));
     client
 }
 
@@ -128,7 +127,7 @@ fn with_one_order_a_room_ends_with_its_last_member_unless_something_was_said() {
     cluster.chat(&alice, "a", "kept");
     enter(&mut cluster, &alice, "b");
     for room_id in ["a", "b"] {
-        cluster.say(&alice, Message::of(Kind::LeaveRoom, "").in_room(room_id));
+        cluster.say(&alice, Envelope::typed("LEAVE_ROOM", "").in_room(room_id));
     }
     cluster.take(&alice);
     assert_eq!(enter(&mut cluster, &alice, "c"), ["ACK"], "b is gone");
@@ -146,7 +145,7 @@ fn who_asks_without_pause_waits_and_is_answered_each_time() {
         }
         let asked = 2_000;
         for number in 0..asked {
-            let ask = Message::of(Kind::Status, "").with_id(format!("s{number}"));
+            let ask = Envelope::typed("STATUS", "").with_id(format!("s{number}"));
             cluster.say(&alice, ask);
         }
         let at_once = cluster.take(&alice).len();
@@ -170,7 +169,7 @@ fn strangers_from_one_address_share_an_account_and_who_logs_in_does_not_wait_for
     let mut cluster = server("ring", ClientLimits::default());
     let alice = cluster.member("n1", "alice", "lobby");
     let ask = |cluster: &mut TestCluster, end: &End| {
-        cluster.say(end, Message::of(Kind::Status, ""));
+        cluster.say(end, Envelope::typed("STATUS", ""));
         got(cluster, end)
     };
     let strangers: Vec<End> = (0..10).map(|_| cluster.connect("n1")).collect();
@@ -198,12 +197,12 @@ fn who_connects_anew_has_the_same_account_whatever_the_name() {
     for name in ["alice", "bob"] {
         let guest = cluster.client("n1", name);
         cluster.step(&guest.0, |node, step| node.charge(guest.1, 300_000, step));
-        cluster.say(&guest, Message::of(Kind::ClientLeave, ""));
+        cluster.say(&guest, Envelope::typed("CLIENT_LEAVE", ""));
     }
     let carol = cluster.client("n1", "carol");
     let dave = client_from(&mut cluster, [10, 0, 0, 1], "dave", &ClientJoin::default());
     for (client, expected) in [(&carol, &["ACK"][..]), (&dave, &["ACK j", "STATUS"])] {
-        cluster.say(client, Message::of(Kind::Status, ""));
+        cluster.say(client, Envelope::typed("STATUS", ""));
         assert_eq!(got(&mut cluster, client), expected);
     }
 }
@@ -215,7 +214,7 @@ fn a_school_behind_one_address_connects_again_and_again_and_is_not_slowed_down()
         let pupils: Vec<End> = (0..30).map(|it| cluster.client("n1", &format!("p{it}"))).collect();
         for pupil in &pupils {
             cluster.step(&pupil.0, |node, step| node.charge(pupil.1, 100_000, step));
-            cluster.say(pupil, Message::of(Kind::Status, ""));
+            cluster.say(pupil, Envelope::typed("STATUS", ""));
             assert_eq!(got(&mut cluster, pupil), ["ACK", "STATUS"]);
         }
         pupils.iter().for_each(|pupil| cluster.hang_up(pupil));
@@ -233,7 +232,7 @@ fn what_was_said_counts_by_its_bytes_for_who_asks_for_it() {
         let bob = cluster.client("n1", "bob");
         cluster.step(&bob.0, |node, step| node.charge(bob.1, 499_000, step));
         cluster.join(&bob, "lobby", JoinRoom::default());
-        cluster.say(&bob, Message::of(Kind::Status, ""));
+        cluster.say(&bob, Envelope::typed("STATUS", ""));
         let told = got(&mut cluster, &bob);
         let is_told = |what: &str| told.iter().any(|told| told == what);
         assert!(is_told("CHAT m0") && !is_told("CHAT m9"), "{design}: {told:?}");
@@ -275,7 +274,7 @@ fn long_texts_wait_for_those_before_them_and_short_ones_do_not() {
 fn pages(cluster: &mut TestCluster, client: &End, room_id: &str) -> Vec<ClusterStatus> {
     let (mut pages, mut after) = (Vec::new(), None);
     loop {
-        let ask = Message::of(Kind::Status, "").in_room(room_id);
+        let ask = Envelope::typed("STATUS", "").in_room(room_id);
         cluster.say(client, ask.with_content(&StatusRequest { after }));
         let mut status: ClusterStatus =
             cluster.take(client).pop().unwrap().content.parse().unwrap();
@@ -370,7 +369,7 @@ fn a_deletion_names_a_message_by_an_id() {
     let alice = cluster.member("n1", "alice", "lobby");
     cluster.take(&alice);
     let long = Deletion { target: "x".repeat(10_000), ..Deletion::default() };
-    let ask = Message::of(Kind::Delete, "").with_id("d").in_room("lobby").with_content(&long);
+    let ask = Envelope::typed("DELETE", "").with_id("d").in_room("lobby").with_content(&long);
     cluster.say(&alice, ask);
     assert_eq!(got(&mut cluster, &alice), ["ERROR INVALID_FIELD"]);
 }
@@ -419,11 +418,11 @@ fn a_new_real_name_costs_the_notices_about_it() {
         let real_name = format!("Bob {real_name}");
         let profile = Some(Profile { real_name, ..Profile::default() });
         let request = UsersRequest { names: Some(Vec::new()), profile, ..UsersRequest::default() };
-        Message::of(Kind::Users, "").with_content(&request)
+        Envelope::typed("USERS", "").with_content(&request)
     };
     let answers = |cluster: &mut TestCluster| {
         let told = cluster.take(&bob);
-        let is_answer = |msg: &&Message| msg.kind() == Kind::Users && msg.sender_id == "n1";
+        let is_answer = |msg: &&Envelope| msg.type_name() == "USERS" && msg.sender_id == "n1";
         told.iter().filter(is_answer).count()
     };
     for _ in 0..50 {
@@ -443,7 +442,7 @@ fn a_new_name_costs_the_notices_to_those_who_watch_the_old_or_the_new_one() {
         let client = cluster.client("n1", &format!("m{number}"));
         let names = Some(vec![["bob", "bobby"][number % 2].into()]);
         let request = UsersRequest { names, watch: true, ..UsersRequest::default() };
-        cluster.say(&client, Message::of(Kind::Users, "").with_content(&request));
+        cluster.say(&client, Envelope::typed("USERS", "").with_content(&request));
     }
     let bob = cluster.client("n1", "bob");
     cluster.advance(1_000);
@@ -453,7 +452,7 @@ fn a_new_name_costs_the_notices_to_those_who_watch_the_old_or_the_new_one() {
     cluster.step(&bob.0, |node, step| node.charge(bob.1, 499_300, step));
     assert!(is_free(&mut cluster));
     let rename = Rename { name: "bobby".parse().unwrap() };
-    cluster.say(&bob, Message::of(Kind::Rename, "").with_id("r").with_content(&rename));
+    cluster.say(&bob, Envelope::typed("RENAME", "").with_id("r").with_content(&rename));
     // The answer waits until the client has paid off the notices.
     assert_eq!(got(&mut cluster, &bob).last().unwrap(), "RENAME");
     assert!(!is_free(&mut cluster));

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::domain::content::{
+use crate::domain::{Incarnation, NodeId, Term};
+use crate::network::ConnId;
+use crate::protocol::content::{
     Coordinator, DiscoveryContent, Liveness, MetadataContent, MetadataVersion,
 };
-use crate::domain::{Incarnation, Kind, Message, NodeId, Term};
-use crate::network::ConnId;
+use crate::protocol::{Envelope, PeerMessage};
 use crate::server::ServerState;
 use crate::server::ring::Ring;
 use crate::server::test_cluster::{TestCluster, config};
@@ -75,10 +76,10 @@ fn a_map_that_is_here_before_its_makers_announcement_tells_of_the_election() {
         base: None,
         room_locations: BTreeMap::new(),
     };
-    let msg = Message::of(Kind::MetadataUpdate, "n3").with_content(&update);
+    let msg = Envelope::typed("METADATA_UPDATE", "n3").with_content(&update);
     cluster.step(&"n1".into(), |node, step| {
         let (ring, core) = node.parts::<Ring>().unwrap();
-        ring.handle_metadata(core, &msg, step);
+        ring.handle_metadata(core, &PeerMessage::of_ring(&msg).unwrap(), step);
     });
     assert_eq!(cluster.node("n1").election_module.term(), Some(&term));
 }
@@ -183,7 +184,7 @@ fn a_server_that_dials_itself_notices() {
 fn a_client_is_told_servers_over_udp() {
     let mut cluster = TestCluster::of(&["n1", "n2"]);
     let ask = DiscoveryContent::Client { cluster: "test".into(), padding: "-".repeat(1000) };
-    let ask = Message::of(Kind::Discovery, "").with_id("q").with_content(&ask);
+    let ask = Envelope::typed("DISCOVERY", "").with_id("q").with_content(&ask);
     let to = ([127, 0, 0, 1], 4242).into();
     cluster.step(&"n1".into(), |node, step| node.handle_udp_message(&ask, to, step));
     let answer = cluster.take(&("n1".into(), ConnId(0)));
@@ -207,7 +208,7 @@ fn a_coordinator_that_was_not_met_is_dialled() {
     // n1 has not heard of n3, which is the leader.
     let term = Term { counter: 5, leader: Incarnation::new(&"n3".into(), 1, 0) };
     let news = Coordinator { term, address: "n3:1".into() };
-    cluster.say(&n2, Message::of(Kind::Coordinator, "n2").with_content(&news));
+    cluster.say(&n2, Envelope::typed("COORDINATOR", "n2").with_content(&news));
     assert_eq!(cluster.node("n1").leader_id(), Some("n3".into()));
     cluster.start(bully("n3", &[]));
     cluster.advance(500);

@@ -1,7 +1,8 @@
 //! MEMBER: operators can ask any server, the leader adds and removes servers, and a removed server knows it.
 
-use crate::domain::content::{MemberContent, MemberList, MemberRole};
-use crate::domain::{Cause, ErrorReply, Kind, Message, NodeId};
+use crate::domain::NodeId;
+use crate::protocol::content::{MemberContent, MemberList, MemberRole};
+use crate::protocol::{Cause, Envelope, Refusal};
 use crate::server::test_cluster::{End, TestCluster, config, got};
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
@@ -51,20 +52,20 @@ fn remove(id: &str) -> MemberContent {
 }
 
 /// Sends a request to `id`, waits for `ms`, and takes the answer.
-fn ask(cluster: &mut TestCluster, id: &str, request: &MemberContent, ms: u64) -> Option<Message> {
+fn ask(cluster: &mut TestCluster, id: &str, request: &MemberContent, ms: u64) -> Option<Envelope> {
     let operator = cluster.connect(id);
-    let msg = Message::of(Kind::Member, "").with_id("m").with_content(request);
+    let msg = Envelope::typed("MEMBER", "").with_id("m").with_content(request);
     cluster.say(&operator, msg);
     cluster.advance(ms);
     let answers = cluster.take(&operator);
-    let answer = answers.into_iter().find(|msg| msg.kind() != Kind::Heartbeat);
+    let answer = answers.into_iter().find(|msg| msg.type_name() != "HEARTBEAT");
     if let Some(answer) = &answer {
         assert_eq!((answer.message_id.as_str(), answer.sender_id.as_str()), ("m", id));
     }
     answer
 }
 
-fn list_of(answer: &Message) -> MemberList {
+fn list_of(answer: &Envelope) -> MemberList {
     match answer.content.parse() {
         Ok(MemberContent::Listed(list)) => list,
         _ => panic!("no list: {answer:?}"),
@@ -75,7 +76,7 @@ fn list(cluster: &mut TestCluster, id: &str) -> MemberList {
     list_of(&ask(cluster, id, &MemberContent::List, 0).expect("an answer"))
 }
 
-fn refusal(cluster: &mut TestCluster, id: &str, request: &MemberContent) -> ErrorReply {
+fn refusal(cluster: &mut TestCluster, id: &str, request: &MemberContent) -> Refusal {
     ask(cluster, id, request, 6000).expect("an answer").content.parse().expect("an error")
 }
 
@@ -113,7 +114,7 @@ fn a_learner_is_added_through_any_server() {
     let mut cluster = with_a_learner();
     let asked = follower(&cluster);
     let answer = ask(&mut cluster, &asked, &add("n4"), 0).expect("an answer");
-    assert_eq!(answer.kind(), Kind::Member);
+    assert_eq!(answer.type_name(), "MEMBER");
     cluster.advance(1000);
     let list = list(&mut cluster, "n4");
     assert!(list.settled);
@@ -141,7 +142,7 @@ fn a_server_that_nobody_knows_is_refused_or_dialled() {
     let mut cluster = three("raft");
     let (asked, leader) = (follower(&cluster), leader(&cluster));
     let refused = refusal(&mut cluster, &asked, &add("n4"));
-    assert_eq!((refused.retryable, refused.cause()), (false, Cause::NotConnected));
+    assert_eq!((refused.retryable, refused.cause), (false, Cause::NotConnected));
     assert_eq!(
         refused.reason,
         format!(
@@ -156,10 +157,10 @@ fn a_server_that_nobody_knows_is_refused_or_dialled() {
     cluster.advance(500);
     let request = MemberContent::Add { id: "n4".into(), address: Some("n4:1".into()) };
     let answer = ask(&mut cluster, &asked, &request, 0).expect("an answer");
-    let refused: ErrorReply = answer.content.parse().expect("an error");
+    let refused: Refusal = answer.content.parse().expect("an error");
     assert!(refused.retryable && refused.reason.contains("n4:1 is dialled now"), "{refused:?}");
     cluster.advance(1000);
-    assert_eq!(ask(&mut cluster, &asked, &request, 0).expect("an answer").kind(), Kind::Member);
+    assert_eq!(ask(&mut cluster, &asked, &request, 0).expect("an answer").type_name(), "MEMBER");
     cluster.advance(1000);
     assert_eq!(voters(&list(&mut cluster, &asked)), ["n1", "n2", "n3", "n4"]);
     let elsewhere = MemberContent::Add { id: "n4".into(), address: Some("n9:1".into()) };
@@ -254,15 +255,15 @@ fn a_leader_that_dies_with_the_question_is_not_waited_for() {
     cluster.member(&leader, "alice", "lobby");
     cluster.stall(&asked, &leader, true);
     let operator = cluster.connect(&asked);
-    let msg = Message::of(Kind::Member, "").with_id("m").with_content(&remove(&leader));
+    let msg = Envelope::typed("MEMBER", "").with_id("m").with_content(&remove(&leader));
     cluster.say(&operator, msg);
     cluster.crash(&leader);
     cluster.advance(4000);
     let mut told = cluster.take(&operator);
-    told.retain(|msg| msg.kind() != Kind::Heartbeat);
-    let refused: ErrorReply = told[0].content.parse().unwrap();
+    told.retain(|msg| msg.type_name() != "HEARTBEAT");
+    let refused: Refusal = told[0].content.parse().unwrap();
     assert_eq!((refused.code.as_str(), refused.retryable), ("CHANGE_REFUSED", true));
-    assert_eq!(refused.cause(), Cause::Unanswered, "{}", refused.reason);
+    assert_eq!(refused.cause, Cause::Unanswered, "{}", refused.reason);
     assert!(refused.reason.starts_with("the leader changed"), "{}", refused.reason);
     assert_eq!(voters(&list(&mut cluster, &asked)), IDS);
 }
@@ -299,7 +300,7 @@ fn the_sequencer_changes_its_voters_too_and_the_ring_has_none() {
     assert_eq!(voters(&list(&mut cluster, "n3")), ["n1", "n3"]);
     let mut ring = TestCluster::of(&["n1"]);
     let refused = refusal(&mut ring, "n1", &MemberContent::List);
-    assert_eq!(refused.code, "UNSUPPORTED");
+    assert_eq!(refused.code.as_str(), "UNSUPPORTED");
     assert_eq!(refused.reason, "the design \"ring\" of this cluster has no voters");
 }
 
@@ -308,7 +309,7 @@ fn what_is_no_request_is_refused() {
     let mut cluster = three("raft");
     let operator = cluster.connect("n1");
     let mut say = |text: &str| {
-        let msg = Message::deserialize(text).unwrap();
+        let msg = Envelope::deserialize(text).unwrap();
         cluster.say(&operator, msg);
         got(&mut cluster, &operator)
     };
@@ -321,7 +322,7 @@ fn what_is_no_request_is_refused() {
     assert_eq!(say(refused), ["ERROR INVALID_FIELD"]);
     // Clients that have joined a room may not use MEMBER.
     let alice = cluster.member("n1", "alice", "lobby");
-    cluster.say(&alice, Message::of(Kind::Member, "").with_content(&MemberContent::List));
+    cluster.say(&alice, Envelope::typed("MEMBER", "").with_content(&MemberContent::List));
     assert_eq!(got(&mut cluster, &alice), ["ERROR UNEXPECTED_TYPE"]);
 }
 
@@ -333,7 +334,7 @@ fn the_answer_of_the_leader_wakes_who_asked_and_nobody_else() {
     let operators: Vec<End> = (0..50)
         .map(|_| {
             let operator = cluster.connect(&follower);
-            let list = Message::of(Kind::Member, "").with_content(&MemberContent::List);
+            let list = Envelope::typed("MEMBER", "").with_content(&MemberContent::List);
             cluster.say(&operator, list);
             operator
         })

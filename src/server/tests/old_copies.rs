@@ -1,8 +1,9 @@
 //! A server's data folder is restored from an older copy while another server is offline. Messages that neither of them
 //! has were acknowledged all the same.
 
-use crate::domain::content::JoinRoom;
-use crate::domain::{Incarnation, Kind, Message, Term};
+use crate::domain::{Incarnation, Term};
+use crate::protocol::content::JoinRoom;
+use crate::protocol::{Message, RecordType};
 use crate::server::ServerNode;
 use crate::server::planted::{Planted, plant};
 use crate::server::settings::NodeConfig;
@@ -111,7 +112,7 @@ fn a_log_with_a_term_that_others_would_refuse_is_not_gone_on_with() {
     for design in ["raft", "sequencer"] {
         for (counter, is_possible) in [(7, true), (1 << 50, false)] {
             let mut node = ServerNode::new(start(design, "n1", 2, 1), crate::testing::start());
-            let mut entry = Message::of(Kind::Noop, "n1");
+            let mut entry = Message::of(RecordType::Noop, "n1");
             entry.term = Some(Term { counter, leader: "n1.1-0000".into() });
             entry.seq = Some(1);
             node.recover(entry);

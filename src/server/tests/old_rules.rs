@@ -2,9 +2,10 @@
 
 use serde_json::{Value, json};
 
-use crate::domain::content::{ErrorContent, Hello};
-use crate::domain::{Incarnation, Kind, Message};
+use crate::domain::Incarnation;
 use crate::network::ConnId;
+use crate::protocol::content::Hello;
+use crate::protocol::{Envelope, Message, RecordType, Refusal};
 use crate::server::chat_state::upgrade::trial::mark_id;
 use crate::server::settings::NodeConfig;
 use crate::server::test_cluster::{TestCluster, config};
@@ -33,9 +34,13 @@ fn old_chat(noop_id: &str) -> TestCluster {
     assert_eq!(states(&cluster), [("0.9", true); 3]);
     restart(&mut cluster, 2, |record| {
         let Message { seq, timestamp, .. } = record;
-        let noop =
-            Message { seq, timestamp, term: record.term.clone(), ..Message::of(Kind::Noop, "") };
-        if record.kind() == Kind::Rules0_9 { noop.with_id(noop_id) } else { record }
+        let noop = Message {
+            seq,
+            timestamp,
+            term: record.term.clone(),
+            ..Message::of(RecordType::Noop, "")
+        };
+        if record.record_type() == RecordType::Rules0_9 { noop.with_id(noop_id) } else { record }
     });
     cluster
 }
@@ -47,9 +52,9 @@ fn states(cluster: &TestCluster) -> [(&'static str, bool); 3] {
 }
 
 /// The content of the answer to an operator's request.
-fn order(cluster: &mut TestCluster, kind: Kind, content: &Value) -> Value {
+fn order(cluster: &mut TestCluster, kind: &'static str, content: &Value) -> Value {
     let operator = cluster.connect("n1");
-    cluster.say(&operator, Message::of(kind, "").with_id("order").with_content(content));
+    cluster.say(&operator, Envelope::typed(kind, "").with_id("order").with_content(content));
     cluster.advance(500);
     json!(cluster.take(&operator).last().unwrap())["content"].take()
 }
@@ -73,15 +78,15 @@ fn a_trial_of_0_9_keeps_its_way_back_until_the_operator_finishes_it() {
         restart(&mut cluster, start, |record| record);
     }
     cluster.advance(5000);
-    let status = order(&mut cluster, Kind::Status, &json!({}));
-    let refusal = order(&mut cluster, Kind::Settings, &json!({"values": {"retain": "1d"}}));
+    let status = order(&mut cluster, "STATUS", &json!({}));
+    let refusal = order(&mut cluster, "SETTINGS", &json!({"values": {"retain": "1d"}}));
     for said in [&status["not_ready"], &refusal["reason"]] {
         assert!(
             said.as_str().is_some_and(|text| text.contains("roundtable upgrade finish")),
             "{said}"
         );
     }
-    assert_eq!(order(&mut cluster, Kind::FinishUpgrade, &json!({}))["reason"], Value::Null);
+    assert_eq!(order(&mut cluster, "FINISH_UPGRADE", &json!({}))["reason"], Value::Null);
     assert_eq!(states(&cluster), [("0.9", true); 3]);
 }
 
@@ -95,8 +100,7 @@ fn a_server_before_0_9_is_refused_with_the_remedy() {
         let peer = cluster.connect("n1");
         cluster.say(&peer, hello.with_content(&content));
         let answers = cluster.take(&peer);
-        let mut errors =
-            answers.iter().filter_map(|answer| answer.content.parse::<ErrorContent>().ok());
+        let mut errors = answers.iter().filter_map(|answer| answer.content.parse::<Refusal>().ok());
         let has_remedy = errors.any(|error| error.reason.contains("stop all servers"));
         assert_eq!(has_remedy, is_refused, "{version}: {answers:?}");
     }

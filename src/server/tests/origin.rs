@@ -4,8 +4,9 @@ use std::fs;
 
 use super::old_copies::{IDS, say, start};
 use super::tampered::stopped;
-use crate::domain::content::{JoinAck, MembersContent};
-use crate::domain::{ClusterId, Key, Kind, Message};
+use crate::domain::{ClusterId, Key};
+use crate::protocol::Message;
+use crate::protocol::content::{JoinAck, MembersContent};
 use crate::server::ServerNode;
 use crate::server::server_node::recovery::LogOpening;
 use crate::server::settings::NodeConfig;
@@ -101,7 +102,7 @@ fn a_voter_with_another_disk_cannot_tell_others_that_they_were_removed() {
     IDS[1..].iter().for_each(|id| _ = cluster.crash(id));
     cluster.advance(3000);
     cluster.forged = Some(Box::new(|msg| {
-        if msg.kind() == Kind::Ack {
+        if msg.type_name() == "ACK" {
             let removed = JoinAck::Joined { members: None, leader: None, removed: true };
             *msg = msg.clone().with_content(&removed);
         }

@@ -15,9 +15,10 @@ use std::path::Path;
 
 use goldenscript::{Command, Context, Runner};
 
-use crate::domain::content::{ClientJoin, JoinRoom, Position};
-use crate::domain::{Incarnation, Kind, Message, NodeId, Secret};
+use crate::domain::{Incarnation, NodeId, Secret};
 use crate::network::ConnId;
+use crate::protocol::content::{ClientJoin, JoinRoom, Position};
+use crate::protocol::{Envelope, Message};
 use crate::server::Design;
 use crate::server::ServerNode;
 use crate::server::election::ElectionKind;
@@ -182,7 +183,7 @@ impl Play {
     }
 
     fn trace(&mut self, kinds: &[String]) -> Result<(), Box<dyn Error>> {
-        let types = Kind::ALL.iter().map(|kind| kind.as_str().to_lowercase());
+        let types = Envelope::type_names().map(str::to_lowercase);
         let known: BTreeSet<String> =
             types.chain(words::KINDS.iter().map(ToString::to_string)).collect();
         if let Some(unknown) = kinds.iter().find(|kind| !known.contains(*kind)) {
@@ -229,7 +230,7 @@ impl Play {
         person.connected = true;
         let (name, room) = (person.name.clone(), person.room.clone());
         let hello = ClientJoin { secret: Some(Secret::named(who)), ..ClientJoin::default() };
-        let hello = Message::of(Kind::ClientJoin, name).with_id("hello").with_content(&hello);
+        let hello = Envelope::typed("CLIENT_JOIN", name).with_id("hello").with_content(&hello);
         self.cluster.say(&end, hello);
         if !room.is_empty() {
             self.cluster.join(&end, &room, join.clone());

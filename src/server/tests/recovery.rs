@@ -1,7 +1,7 @@
 //! The disks of a majority are lost for good. The remaining server continues as a new cluster (`--recover`).
 
 use super::old_copies::{IDS, say, start};
-use crate::domain::content::JoinRoom;
+use crate::protocol::content::JoinRoom;
 use crate::server::test_cluster::{TestCluster, got};
 
 /// What a new member of the lobby at `id` is shown.

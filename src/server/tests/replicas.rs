@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::domain::content::{JoinRoom, RoomClock, SyncContent};
-use crate::domain::{Incarnation, Kind, Message, VectorClock};
+use crate::domain::{Incarnation, VectorClock};
 use crate::network::transport::Outbox;
+use crate::protocol::Message;
+use crate::protocol::content::{JoinRoom, RoomClock, SyncContent};
 use crate::server::ring::Ring;
 use crate::server::ring::presence::PART_BYTES;
 use crate::server::step::Step;
@@ -40,7 +41,7 @@ fn what_servers_tell_each_other_when_they_meet_comes_in_small_messages() {
         for gone in ["session-00500-gone", "z"] {
             node.presence.join(gone, gone, &n1, 1);
         }
-        for (_, msg) in sent.iter().filter(|(_, msg)| msg.kind() == Kind::Sync) {
+        for (_, msg) in sent.iter().filter(|(_, msg)| msg.type_name() == "SYNC") {
             let content: SyncContent = msg.content.parse().unwrap();
             if let SyncContent::Presence { after, sessions, more } = content {
                 node.handle_presence_snapshot(&n1, &after, sessions, more, step);

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::domain::content::{JoinRoom, Joined, Position, RoomClock, SyncContent};
-use crate::domain::{Kind, Message};
 use crate::network::ConnId;
-use crate::server::core::PeerMessage;
+use crate::protocol::content::{JoinRoom, Joined, Position, RoomClock, SyncContent};
+use crate::protocol::{Envelope, Message};
 use crate::server::ring::Ring;
 use crate::server::test_cluster::{TestCluster, codes, got};
 
@@ -232,7 +231,7 @@ fn a_copy_is_compared_again_before_a_join_when_its_link_was_down() {
     let clock = RoomClock { synced: held.clone(), held, want: true, ..RoomClock::default() };
     let rooms = BTreeMap::from([("lobby".to_string(), clock)]);
     let clocks = SyncContent::Clocks { rooms, reply: false };
-    cluster.say(&link, Message::of(Kind::Sync, "n1").with_content(&clocks));
+    cluster.say(&link, Envelope::typed("SYNC", "n1").with_content(&clocks));
     assert_eq!(got(&mut cluster, &carol), ["ACK", "CHAT m1"]);
 }
 
@@ -373,11 +372,10 @@ fn a_quiet_cluster_is_quiet() {
 #[test]
 fn a_chat_from_a_stranger_in_peers_clothes_is_ignored() {
     let (mut cluster, _alice, bob) = alice_and_bob();
-    let mut forged = Message::of(Kind::Chat, "mallory").with_id("x").in_room("lobby");
-    forged.content = "boo".into();
+    let forged = Message::chat("mallory", "boo").with_id("x").in_room("lobby");
     cluster.step(&"n2".into(), |node, step| {
         let (ring, core) = node.parts::<Ring>().unwrap();
-        ring.handle_peer_chat(core, PeerMessage { from: &"n1".into(), msg: &forged, step });
+        ring.handle_peer_chat(core, &"n1".into(), &forged, step);
     });
     assert!(got(&mut cluster, &bob).is_empty(), "it carries no stamp");
 }

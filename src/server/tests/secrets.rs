@@ -1,7 +1,8 @@
 //! Design `ring`: one secret is used at two servers at the same time.
 
-use crate::domain::content::ClientJoin;
-use crate::domain::{Kind, Message, Secret};
+use crate::domain::Secret;
+use crate::protocol::Envelope;
+use crate::protocol::content::ClientJoin;
 use crate::server::test_cluster::{End, TestCluster};
 
 /// Two servers, and a client of each with the same secret. Nothing passes between the servers until [`meet`].
@@ -13,7 +14,7 @@ fn apart(connection: u64, names: [&str; 2]) -> (TestCluster, [End; 2]) {
         let secret = Some(Secret::named("s"));
         let join = ClientJoin { secret, connection: Some(number), ..ClientJoin::default() };
         let client = cluster.connect(id);
-        cluster.say(&client, Message::of(Kind::ClientJoin, name).with_content(&join));
+        cluster.say(&client, Envelope::typed("CLIENT_JOIN", name).with_content(&join));
         client
     });
     (cluster, clients)
@@ -29,7 +30,7 @@ fn meet(cluster: &mut TestCluster) {
 fn a_session_that_has_left_one_server_does_not_stay_online_for_ever() {
     for connection in [1, 100] {
         let (mut cluster, [first, _]) = apart(connection, ["eve", "eve"]);
-        cluster.say(&first, Message::of(Kind::ClientLeave, ""));
+        cluster.say(&first, Envelope::typed("CLIENT_LEAVE", ""));
         meet(&mut cluster);
         for id in ["n1", "n2"] {
             assert!(!cluster.node(id).presence.is_online("eve"), "{id}, {connection}");

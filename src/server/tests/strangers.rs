@@ -3,9 +3,10 @@
 use std::net::IpAddr;
 use std::ops::Bound::Unbounded;
 
-use crate::domain::content::{DiscoveryContent, Hello, JoinRoom};
-use crate::domain::{Incarnation, Kind, Message, NodeId};
+use crate::domain::{Incarnation, NodeId};
 use crate::network::ConnId;
+use crate::protocol::Envelope;
+use crate::protocol::content::{DiscoveryContent, Hello, JoinRoom};
 use crate::server::core::neighbours::SERVERS_MAX;
 use crate::server::test_cluster::{TestCluster, got};
 
@@ -36,7 +37,7 @@ fn names_that_strangers_make_up_are_forgotten_or_have_a_limit() {
         cluster.hang_up(&client);
         let server = cluster.connect("n1");
         let hello = hello(&cluster, number);
-        cluster.say(&server, Message::of(Kind::Hello, "x").with_content(&hello));
+        cluster.say(&server, Envelope::typed("HELLO", "x").with_content(&hello));
         cluster.hang_up(&server);
         let news = DiscoveryContent::Server {
             cluster: "test".into(),
@@ -45,7 +46,7 @@ fn names_that_strangers_make_up_are_forgotten_or_have_a_limit() {
             incarnation: Incarnation::new(&NodeId::from(format!("heard-{number}").as_str()), 1, 0),
             address: format!("heard-{number}:1").into(),
         };
-        let news = Message::of(Kind::Discovery, "x").with_content(&news);
+        let news = Envelope::typed("DISCOVERY", "x").with_content(&news);
         let from = ([127, 0, 0, 1], 1).into();
         cluster.step(&n1, |node, step| node.handle_udp_message(&news, from, step));
         if number % 2 == 0 {
@@ -77,7 +78,7 @@ fn names_that_strangers_make_up_are_forgotten_or_have_a_limit() {
     // A real server can still join.
     let server = cluster.connect("n1");
     let real = hello(&cluster, MANY);
-    cluster.say(&server, Message::of(Kind::Hello, "x").with_content(&real));
+    cluster.say(&server, Envelope::typed("HELLO", "x").with_content(&real));
     assert!(cluster.node("n1").servers[&real.id].conn.is_some());
     let alice = cluster.client("n1", "alice");
     assert!(got(&mut cluster, &alice).contains(&"ACK".to_string()));

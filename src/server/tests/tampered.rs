@@ -2,8 +2,9 @@
 //! server.
 
 use super::old_copies::{IDS, say, start};
-use crate::domain::content::{DiskMark, JoinRoom, MembersContent};
-use crate::domain::{Incarnation, Kind, Message, Term};
+use crate::domain::{Incarnation, Term};
+use crate::protocol::content::{DiskMark, JoinRoom, MembersContent};
+use crate::protocol::{Content, Message, RecordType};
 use crate::server::ServerNode;
 use crate::server::test_cluster::{TestCluster, got};
 
@@ -81,14 +82,14 @@ fn false_notes_about_the_disks_of_others_do_not_shut_them_out() {
             synced: 0,
             kept: None,
             log_end: None,
-            release: crate::domain::content::Release::default(),
+            release: crate::protocol::content::Release::default(),
             voting: None,
         };
         let known = ["n2", "n3"].map(|id| (id.into(), mark(id))).into();
         let number = records.len() as u64 + 1;
         let note =
             MembersContent::Disks { number, known, committed: 0, last: 0, term: 0, head: None };
-        records.push(Message::of(Kind::Members, "").with_content(&note));
+        records.push(Message::of(RecordType::Members, "").with_content(&note));
         let wiped = go_on(&mut cluster, design, records);
         assert!(wiped <= 1, "{design}: {wiped} count as wiped");
         assert_whole(&mut cluster, design);
@@ -99,14 +100,14 @@ fn false_notes_about_the_disks_of_others_do_not_shut_them_out() {
 fn false_entries_of_a_later_term_do_not_make_others_give_up_what_a_majority_has() {
     for design in ["raft", "sequencer"] {
         let (mut cluster, records) = stopped(design);
-        let is_one = |record: &Message| record.kind() == Kind::Chat;
+        let is_one = |record: &Message| record.is_chat();
         let first = records.iter().find(|record| is_one(record)).unwrap().clone();
         let cut = first.seq.unwrap();
         let mut records: Vec<Message> = records.into_iter().take_while(|it| !is_one(it)).collect();
         for (count, seq) in (cut..cut + 3).enumerate() {
             let mut forged = first.clone().with_id(format!("forged-{count}"));
             if count == 0 {
-                forged = Message::of(Kind::Noop, "n1");
+                forged = Message::of(RecordType::Noop, "n1");
             }
             forged.seq = Some(seq);
             forged.term = Some(Term { counter: 1000, leader: "n1.9-0000".into() });
@@ -124,17 +125,17 @@ fn after_a_restart_of_all_false_entries_do_not_replace_what_was_committed() {
         cluster.start_with_log(start(design, "n1", 2, 1), records);
         cluster.advance(5000);
         let mut logs = IDS.map(|id| cluster.crash(id));
-        let first = logs[0].iter().position(|record| record.kind() == Kind::Chat);
+        let first = logs[0].iter().position(Message::is_chat);
         for record in logs[0].iter_mut().skip(first.unwrap()).filter(|record| record.seq.is_some())
         {
             record.term = Some(Term { counter: 1000, leader: "n1.9-0000".into() });
-            if record.kind() == Kind::Chat {
+            if record.is_chat() {
                 record.content = "forged".into();
             }
         }
         // A term begins with a NOOP.
         let begins = &mut logs[0][first.unwrap()];
-        begins.set(Kind::Noop, crate::domain::Content::Empty);
+        begins.content = Content::empty(RecordType::Noop);
         for (id, log) in IDS.into_iter().zip(logs) {
             cluster.start_with_log(start(design, id, 3, 1), log);
         }
@@ -156,7 +157,7 @@ fn false_members_do_not_spread() {
     let voters = std::mem::take(&mut members.voters).into_values();
     members.voters = ["x1", "x2", "x3"].map(Into::into).into_iter().zip(voters).collect();
     let content = MembersContent::Valid { members };
-    records.push(Message::of(Kind::Members, "n1").with_content(&content));
+    records.push(Message::of(RecordType::Members, "n1").with_content(&content));
     assert_eq!(go_on(&mut cluster, design, records), 0);
     // While there is no leader, servers ask each other for the members.
     for id in ["n3", "n2"] {
@@ -171,7 +172,7 @@ fn false_members_do_not_spread() {
 fn a_server_whose_log_has_false_texts_finds_out_and_fetches_the_true_ones() {
     for design in ["raft", "sequencer"] {
         let (mut cluster, mut records) = stopped(design);
-        let is_one = |record: &&mut Message| record.kind() == Kind::Chat;
+        let is_one = |record: &&mut Message| record.is_chat();
         records.iter_mut().find(is_one).unwrap().content = "FORGED".into();
         assert_eq!(go_on(&mut cluster, design, records), 0);
         assert!(cluster.node("n1").has_diverged(), "{design}");
@@ -200,7 +201,7 @@ fn a_server_that_stops_writes_its_commit_index() {
         cluster.step(&"n1".into(), ServerNode::resign);
         cluster.run();
         let records = cluster.crash("n1");
-        let one = records.iter().find(|record| record.kind() == Kind::Chat).unwrap();
+        let one = records.iter().find(|record| record.is_chat()).unwrap();
         let written = records.iter().rev().find_map(|record| match record.content.parse() {
             Ok(MembersContent::Disks { committed, .. }) => Some(committed),
             _ => None,

@@ -5,18 +5,18 @@
 
 use std::time::Duration;
 
-use crate::domain::content::{
+use crate::domain::{Secret, VectorClock};
+use crate::network::ConnId;
+use crate::protocol::Envelope;
+use crate::protocol::content::{
     AccountContent, ClientJoin, Deletion, DiscoveryContent, HistoryRequest, JoinRoom, Kick,
     MemberContent, Mode, ModeChange, Position, ReadMarker, TopicChange,
 };
-use crate::domain::message::kind::Handling;
-use crate::domain::{Kind, Message, Secret, VectorClock};
-use crate::network::ConnId;
 use crate::server::ServerNode;
 use crate::server::settings::ClientLimits;
 use crate::server::step::{Flow, Step};
 use crate::server::test_cluster::{End, TestCluster, config};
-use crate::testing::processor_time;
+use crate::testing::{message_types, processor_time};
 
 /// The number of rooms, and of messages in one of them. More than fit into one answer or one step.
 const FEW: usize = 300;
@@ -26,7 +26,7 @@ const MANY: usize = 10 * FEW;
 const TIMES: usize = 7;
 
 /// Handles `msg`, repeatedly if it has to wait, and settles, as a reader does.
-fn ask(node: &mut ServerNode, conn: ConnId, msg: &Message, step: &Step) {
+fn ask(node: &mut ServerNode, conn: ConnId, msg: &Envelope, step: &Step) {
     for _ in 0..3 {
         let flow = node.process_message(conn, msg, step);
         node.settle(step);
@@ -55,7 +55,7 @@ fn server(design: &str, count: usize) -> (TestCluster, End) {
     }
     for first in (0..count).step_by(FEW) {
         for number in first..first + FEW {
-            cluster.say(&alice, to_room(Kind::JoinRoom, number));
+            cluster.say(&alice, to_room("JOIN_ROOM", number));
         }
         // Let the client pay off its work.
         cluster.advance(500);
@@ -65,20 +65,20 @@ fn server(design: &str, count: usize) -> (TestCluster, End) {
     (cluster, alice)
 }
 
-fn to_room(message_type: Kind, number: usize) -> Message {
-    let msg = Message::of(message_type, "").with_id(format!("{message_type}{number}"));
+fn to_room(type_name: &'static str, number: usize) -> Envelope {
+    let msg = Envelope::typed(type_name, "").with_id(format!("{type_name}{number}"));
     msg.in_room(format!("room{number}"))
 }
 
 /// The request `msg`, which changes the rules of its room, or says what the user has read there.
-fn note(msg: Message, number: usize) -> Message {
-    match msg.kind() {
-        Kind::Topic => msg.with_content(&TopicChange { text: format!("topic {number}") }),
-        Kind::Mode => {
+fn note(msg: Envelope, number: usize) -> Envelope {
+    match msg.type_name() {
+        "TOPIC" => msg.with_content(&TopicChange { text: format!("topic {number}") }),
+        "MODE" => {
             let change = [ModeChange::FixedTopic, ModeChange::OpenTopic][number % 2].clone();
             msg.with_content(&Mode { change })
         }
-        Kind::Kick => {
+        "KICK" => {
             let (user, reason) = ("nobody".parse().unwrap(), String::new());
             msg.with_content(&Kick { user, reason })
         }
@@ -87,52 +87,46 @@ fn note(msg: Message, number: usize) -> Message {
 }
 
 /// The requests that a client can send; `number` makes them unique.
-fn requests(message_type: Kind, number: usize, is_ring: bool) -> Vec<Message> {
-    let plain = Message::of(message_type, "").with_id(format!("{message_type}{number}"));
+fn requests(type_name: &'static str, number: usize, is_ring: bool) -> Vec<Envelope> {
+    let plain = Envelope::typed(type_name, "").with_id(format!("{type_name}{number}"));
     let big = plain.clone().in_room("big");
     let start = if is_ring { Position::Clock(VectorClock::new()) } else { Position::Sequence(0) };
-    match message_type {
-        Kind::ClientJoin => {
+    match type_name {
+        "CLIENT_JOIN" => {
             let secret = Some(Secret::named(&format!("u{number}")));
             let join = ClientJoin { secret, ..ClientJoin::default() };
-            let hello = Message::of(message_type, format!("u{number}")).with_id("hello");
+            let hello = Envelope::typed(type_name, format!("u{number}")).with_id("hello");
             vec![hello.with_content(&join)]
         }
-        Kind::JoinRoom => {
+        "JOIN_ROOM" => {
             let whole = JoinRoom { history: Some(u32::MAX), ..JoinRoom::default() };
             let later = JoinRoom { after: Some(start), accept_gap: true, ..JoinRoom::default() };
             let new = plain.in_room(format!("new{number}")).with_content(&JoinRoom::default());
             vec![big.clone().with_content(&whole), big.with_content(&later), new]
         }
-        Kind::LeaveRoom => vec![to_room(message_type, number)],
-        Kind::Chat => {
-            let mut chat = to_room(message_type, TIMES + number);
-            chat.content = "hello".into();
-            vec![chat]
-        }
-        Kind::Delete => {
+        "LEAVE_ROOM" => vec![to_room(type_name, number)],
+        "CHAT" => vec![to_room(type_name, TIMES + number).with_content("hello")],
+        "DELETE" => {
             // Four entries precede the messages. Without an index the room is searched from its end, at the sender's expense.
             let (target, index) = (format!("m{number}"), Some(number as u64 + 5));
             vec![big.with_content(&Deletion { target, index, session: None })]
         }
-        Kind::History => vec![big.with_content(&HistoryRequest::default())],
-        Kind::Status => vec![plain, big],
-        Kind::Stats | Kind::Heartbeat | Kind::Users => vec![plain],
-        Kind::Discovery => {
+        "HISTORY" => vec![big.with_content(&HistoryRequest::default())],
+        "STATUS" => vec![plain, big],
+        "STATS" | "HEARTBEAT" | "USERS" => vec![plain],
+        "DISCOVERY" => {
             let (cluster, padding) = ("test".into(), String::new());
             vec![plain.with_content(&DiscoveryContent::Client { cluster, padding })]
         }
-        Kind::Topic | Kind::Mode | Kind::Kick | Kind::Read => {
+        "TOPIC" | "MODE" | "KICK" | "READ" => {
             vec![note(big, number)]
         }
-        Kind::Member => vec![plain.with_content(&MemberContent::List)],
-        Kind::Account => vec![plain.with_content(&AccountContent::List { after: None })],
+        "MEMBER" => vec![plain.with_content(&MemberContent::List)],
+        "ACCOUNT" => vec![plain.with_content(&AccountContent::List { after: None })],
         // These concern all rooms of the user, end the session, or run in another thread, so they are not measured.
-        Kind::Away | Kind::Rename | Kind::ClientLeave | Kind::Search => Vec::new(),
+        "AWAY" | "RENAME" | "CLIENT_LEAVE" | "SEARCH" => Vec::new(),
         // These are not for clients, or not in every design.
-        kind if kind.rules().request == Handling::Never || kind.rules().since.is_some() => {
-            Vec::new()
-        }
+        kind if !message_types::is_request(kind) || !message_types::is_of_0_2(kind) => Vec::new(),
         kind => panic!("add an example of {kind}"),
     }
 }
@@ -140,13 +134,12 @@ fn requests(message_type: Kind, number: usize, is_ring: bool) -> Vec<Message> {
 /// The lowest cost of each request.
 fn costs(cluster: &mut TestCluster, client: &End, is_ring: bool) -> Vec<(String, Duration)> {
     let mut costs = Vec::new();
-    for &message_type in Kind::ALL {
-        for which in 0..requests(message_type, 0, is_ring).len() {
+    for type_name in message_types::all() {
+        for which in 0..requests(type_name, 0, is_ring).len() {
             let mut quickest = Duration::MAX;
             for number in 0..TIMES {
-                let msg = requests(message_type, number, is_ring).swap_remove(which);
-                let is_first =
-                    matches!(message_type, Kind::ClientJoin | Kind::Member | Kind::Account);
+                let msg = requests(type_name, number, is_ring).swap_remove(which);
+                let is_first = matches!(type_name, "CLIENT_JOIN" | "MEMBER" | "ACCOUNT");
                 let (id, conn) = if is_first { cluster.connect("n1") } else { client.clone() };
                 let taken = cluster.step(&id, |node, step| {
                     let before = processor_time();
@@ -157,7 +150,7 @@ fn costs(cluster: &mut TestCluster, client: &End, is_ring: bool) -> Vec<(String,
                 // Let the log be written, and the debt of work be paid off.
                 cluster.advance(100);
             }
-            costs.push((format!("{message_type} {which}"), quickest));
+            costs.push((format!("{type_name} {which}"), quickest));
         }
     }
     costs

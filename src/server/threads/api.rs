@@ -6,13 +6,13 @@ use std::io;
 use std::sync::Arc;
 
 use super::Shell;
-use crate::domain::content::resolve::Prefer;
 use crate::domain::ids::{Name, Named};
 use crate::domain::{Token, TokenId};
 use crate::gateway::api::{Facts, LogSince, Server};
 use crate::gateway::slack_text::{Imported, SlackId};
 use crate::gateway::web::transfer::Files;
 use crate::network::{Batch, TCPConnection};
+use crate::protocol::content::resolve::Prefer;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::{End, MessageStore};
 use crate::storage::uploads::Uploads;

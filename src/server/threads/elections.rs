@@ -3,15 +3,9 @@
 use std::sync::Arc;
 
 use super::{ELECTION_BYTES_MAX, Shell};
-use crate::domain::Kind;
 use crate::network::{ConnId, Inbound};
+use crate::protocol::{Body, PeerMessage};
 use crate::server::server_node::ServerNode;
-
-/// Whether messages of this type are handled by the `election` thread. All election messages are, so that they keep
-/// their order.
-pub(super) fn is_of_election(message_type: Kind) -> bool {
-    matches!(message_type, Kind::Election | Kind::ElectionOk | Kind::Coordinator)
-}
 
 impl Shell {
     /// Passes election messages of other servers to the election thread, or drops them if its queue is full. False for
@@ -23,8 +17,8 @@ impl Shell {
         frame: &Inbound,
     ) -> bool {
         match frame {
-            Inbound::Message(msg) if is_of_election(msg.kind()) && node.is_peer(conn) => {
-                if msg.content.text_or_json().len() <= ELECTION_BYTES_MAX {
+            Inbound::Message(msg) if PeerMessage::is_of_election(msg) && node.is_peer(conn) => {
+                if msg.content.bytes() <= ELECTION_BYTES_MAX {
                     let _ = self.elections.0.try_send((conn, (*msg).clone()));
                 }
                 true

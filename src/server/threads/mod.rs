@@ -43,13 +43,13 @@ use crossbeam_channel::{Receiver, Sender, bounded, select};
 use ipnet::IpNet;
 use parking_lot::{Condvar, Mutex};
 
-use crate::domain::Message;
 use crate::error::StartError;
 use crate::gateway::irc::IrcGateway;
 use crate::gateway::web::WebGateway;
 use crate::network::listener::{accept_loop, wake_listener};
 use crate::network::tcp_connection::ConnectionSettings;
 use crate::network::{ConnId, ConnectionManager, UDPHandler};
+use crate::protocol::Envelope;
 use crate::server::server_node::ServerNode;
 use crate::server::step::Step;
 use crate::storage::FileLog;
@@ -154,7 +154,7 @@ pub(super) struct Shell {
     udp: Option<(UDPHandler, u16)>,
     pub(super) threads: Threads,
     /// The messages for `election`.
-    elections: Queue<(ConnId, Message)>,
+    elections: Queue<(ConnId, Envelope)>,
     /// Wakes a hasher. If it is full, all of them are awake and will look for jobs anyway.
     hashers: Queue<()>,
     /// Wakes `backlog`. If it is full, `backlog` will wake anyway.

@@ -5,8 +5,8 @@ use std::io::{self, Read as _};
 use std::time::Duration;
 
 use super::Shell;
-use crate::domain::content::operation::{Order, Progress, Task};
 use crate::network::health_check::connect;
+use crate::protocol::content::operation::{Order, Progress, Task};
 
 /// How often it looks for an order.
 pub(super) const INTERVAL: Duration = Duration::from_millis(250);

@@ -7,11 +7,12 @@ use std::path::Path;
 use std::time::Instant;
 
 use super::*;
-use crate::client::{ChatClient, ClientEvent, ClientSettings, Operator, Password, Question};
+use crate::client::{ChatClient, ClientEvent, ClientSettings, Operator, Question};
 use crate::domain::NodeId;
-use crate::domain::content::{AccountContent, ClusterStatus, Role, TimeState};
+use crate::domain::SecretText;
 use crate::network::Batch;
 use crate::network::listener::bind_listener;
+use crate::protocol::content::{AccountContent, ClusterStatus, Role, TimeState};
 use crate::server::core::health_checks::{Failover, HealthTiming};
 use crate::server::core::neighbours::ServerInfo;
 use crate::server::settings::NodeConfig;
@@ -179,7 +180,7 @@ fn chatter(
     name: &str,
     password: Option<&str>,
 ) -> Result<ChatClient, StartError> {
-    let password = password.map(Password::new);
+    let password = password.map(SecretText::new);
     let client = ChatClient::new(ClientSettings { password, ..ClientSettings::new(name) })?;
     client.start_any(&[server.address().to_string()]).map(|()| client)
 }

@@ -13,7 +13,8 @@ use std::mem::take;
 use std::time::{Duration, Instant};
 
 use crate::domain::timestamp::not_before;
-use crate::domain::{Index, Message, ServerState, Term};
+use crate::domain::{Index, ServerState, Term};
+use crate::protocol::Message;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::{Miss, Read};
 use crate::server::core::Core;

@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use super::Shell;
 use crate::client::servers::Servers;
-use crate::domain::content::plan::Plan;
 use crate::error::StartError;
 use crate::network::listener::dialable;
 use crate::network::tls::ClientTls;
+use crate::protocol::content::plan::Plan;
 use crate::server::core::planning::{PlanJob, PlanQueue};
 use crate::server::plans;
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::Shell;
 use crate::domain::Index;
-use crate::domain::content::settings::{Values, is_of_provider, is_of_stores};
+use crate::protocol::content::settings::{Values, is_of_provider, is_of_stores};
 use crate::server::replicated_log::settings::{InUse, Trial, Tried, follow, may_be_outdated};
 use crate::server::settings::Outside;
 
@@ -51,7 +51,7 @@ fn noted<T: Default>(made: Result<T, String>, values: Values) -> (T, InUse) {
 fn ranked_backups(
     stores: &crate::storage::objects::Stores,
     chat: Option<crate::domain::ClusterId>,
-) -> Result<Vec<(u64, Option<crate::domain::content::ancestry::copies::CopyRank>)>, String> {
+) -> Result<Vec<(u64, Option<crate::protocol::content::ancestry::copies::CopyRank>)>, String> {
     use crate::storage::objects::generations::{Backups, Generation};
     let Some((plan, chat)) = stores.backups.as_ref().zip(chat) else { return Ok(Vec::new()) };
     let backups = Backups::new(plan.to.clone(), None);

@@ -27,7 +27,7 @@ fn a_log_is_copied_while_it_grows_and_loses_old_files() {
     let mut folder = DataFolder::open(&from, &"n1".into(), &"c".into(), "raft", &mut rng).unwrap();
     let opened = folder.open_log(&options, |()| OnDamage::Refuse, &mut rng, |_| (), |(), _| ());
     let (log, ()) = opened.unwrap();
-    let mut chat = Message::of(Kind::Chat, "alice").in_room("lobby").with_id("a-1");
+    let mut chat = Message::of(RecordType::Chat, "alice").in_room("lobby").with_id("a-1");
     chat.timestamp = Some(7);
     thread::scope(|scope| {
         let (reports, synced) = crossbeam_channel::unbounded();
@@ -102,7 +102,7 @@ fn a_copy_is_verified_and_has_only_the_files_of_the_log() {
     let write = |number, senders: &[&str]| {
         let mut lines = Vec::new();
         for sender in senders {
-            super::super::record::encode(&Message::of(Kind::Noop, *sender), &mut lines);
+            super::super::record::encode(&Message::of(RecordType::Noop, *sender), &mut lines);
         }
         fs::write(log.join(segment::file_name(number)), lines).unwrap();
     };
@@ -128,7 +128,7 @@ fn a_damaged_copy_is_found() {
     DataFolder::open(&from, &"n1".into(), &"c".into(), "raft", &mut rng).unwrap();
     let mut lines = Vec::new();
     for _ in 0..3 {
-        super::super::record::encode(&Message::of(Kind::Noop, "n1"), &mut lines);
+        super::super::record::encode(&Message::of(RecordType::Noop, "n1"), &mut lines);
     }
     fs::create_dir(from.join("log")).unwrap();
     fs::write(from.join("log/00000001.jsonl"), &lines).unwrap();

@@ -10,13 +10,15 @@ use crossbeam_channel::{Receiver, Sender, unbounded};
 
 use super::snapshot::PIECE_BYTES;
 use super::*;
-use crate::domain::{Key, Kind};
+use crate::domain::Key;
+use crate::protocol::RecordType;
 
 /// The limit for every wait; most take microseconds.
 const DEADLINE: Duration = Duration::from_secs(30);
 
 pub(in crate::storage) fn chat(number: u64) -> Message {
-    let mut chat = Message::of(Kind::Chat, "alice").with_id(format!("a-{number}")).in_room("lobby");
+    let mut chat =
+        Message::of(RecordType::Chat, "alice").with_id(format!("a-{number}")).in_room("lobby");
     chat.content = "hello".into();
     chat
 }

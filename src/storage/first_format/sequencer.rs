@@ -17,22 +17,23 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::domain::content::{Members, MembersContent};
-use crate::domain::raft_content::{RequestVote, SnapshotHead};
-use crate::domain::{Kind, Message, Term};
+use crate::domain::Term;
+use crate::protocol::content::raft::{RequestVote, SnapshotHead};
+use crate::protocol::content::{Members, MembersContent};
+use crate::protocol::{Message, RecordType};
 use crate::storage::Stored;
 use crate::storage::snapshot::{Contents, Snapshot};
 
 /// The types that only this format has, and those under which they are read.
-const TYPES: [(&str, Kind); 2] =
-    [("PROMISE", Kind::RequestVote), ("SEQ_CHAT", Kind::InstallSnapshot)];
+const TYPES: [(&str, RecordType); 2] =
+    [("PROMISE", RecordType::RequestVote), ("SEQ_CHAT", RecordType::InstallSnapshot)];
 
 /// The record with these JSON `fields`, which lack the opening brace, if its type exists only in this format.
 pub(in crate::storage) fn record(fields: &[u8]) -> Option<Message> {
     let rest = fields.strip_prefix(br#""type":""#)?;
     TYPES.iter().find_map(|(old, new)| {
         let rest = rest.strip_prefix(old.as_bytes())?;
-        Message::decode(&[br#"{"type":""#, new.as_str().as_bytes(), rest].concat()).ok()
+        Message::read(&[br#"{"type":""#, new.to_string().as_bytes(), rest].concat()).ok()
     })
 }
 
@@ -130,13 +131,13 @@ impl OldLog {
             return Some((base.prev, base.state.text));
         }
         // A leader appended other entries only after its NOOP was committed.
-        if self.entries.values().all(|entry| entry.kind() == Kind::Noop) {
+        if self.entries.values().all(|entry| entry.record_type() == RecordType::Noop) {
             self.entries.clear();
         }
         let first = self.entries.remove(&1)?;
         let ms = first.timestamp.unwrap_or_default();
         // As the first release computed it. Servers compare it until the hash chain starts.
-        let fields = format!("{}\0\0\0{}\0\0\0", first.kind(), first.sender_id);
+        let fields = format!("{}\0\0\0{}\0\0\0", first.record_type(), first.sender_id);
         let digest =
             crc32fast::hash(&[&1u64.to_le_bytes(), &ms.to_le_bytes(), fields.as_bytes()].concat());
         let state = json!({"version": 1, "applied": 1, "log_time_ms": ms, "digest": digest, "accounts": {}, "lines": 0});
@@ -185,7 +186,7 @@ pub(super) fn convert(stored: &mut Stored) -> Result<(), String> {
         term: promised.as_ref().map_or(0, |term| term.counter),
         voted_for: promised.map(|term| term.leader.node_id()),
     };
-    let vote = Message::of(Kind::RequestVote, stored.node_id.as_str()).with_content(&voted);
+    let vote = Message::of(RecordType::RequestVote, stored.node_id.as_str()).with_content(&voted);
     let entries = log.entries.into_values().map(|it| Message { term: it.term.map(renewed), ..it });
     stored.records = log.founding.into_iter().chain([vote]).chain(entries).collect();
     Ok(())
@@ -216,7 +217,7 @@ mod tests {
     fn converted(lines: &[String]) -> Result<Stored, String> {
         let read = |fields: &str| {
             record(fields.as_bytes())
-                .unwrap_or_else(|| Message::deserialize(&format!("{{{fields}")).unwrap())
+                .unwrap_or_else(|| Message::read(format!("{{{fields}").as_bytes()).unwrap())
         };
         let records =
             [MEMBERS].into_iter().chain(lines.iter().map(String::as_str)).map(read).collect();

@@ -16,7 +16,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 use rustix::event::{PollFd, PollFlags, poll};
 
-use crate::domain::content::Limit;
+use crate::protocol::content::Limit;
 
 /// Log lines that may wait to be written, in bytes: a few seconds of a busy server at the level debug.
 const QUEUE_BYTES: usize = 1024 * 1024;

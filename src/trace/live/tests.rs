@@ -1,7 +1,7 @@
 //! Who is told what, how much, and for how long.
 
 use super::*;
-use crate::domain::Message;
+use crate::protocol::Envelope;
 use crate::trace::entry::Numbering;
 
 const SOON: Duration = Duration::from_millis(1);
@@ -54,7 +54,7 @@ fn a_trace_that_begins_late_knows_who_is_connected() {
     let outputs = Outputs::new(None);
     let tracer = tracer(&outputs);
     let watch = outputs.watch(&tracer, present(), false).unwrap();
-    let chat = Message::deserialize(r#"{"type":"CHAT","message_id":"3","content":"hello"}"#);
+    let chat = Envelope::deserialize(r#"{"type":"CHAT","message_id":"3","content":"hello"}"#);
     tracer.begin(8);
     tracer.received(ConnId(1), &chat.unwrap());
     tracer.end(&present().standing);
@@ -100,7 +100,7 @@ fn strangers_are_few_and_share_one_copy_without_what_clients_are_sent() {
     assert!(watch(true).is_none());
     assert!(!tracer.shows_texts());
     strangers.iter().for_each(|stranger| drop(stranger.next(SOON)));
-    let frame = Message::of(domain::Kind::Heartbeat, "n1").to_frame();
+    let frame = Envelope::typed("HEARTBEAT", "n1").to_frame();
     let sent = |name| What::Sent { to: vec![], name, frame: frame.clone() };
     outputs.put(vec![
         Entry { what: sent(None), ..timer(1) },

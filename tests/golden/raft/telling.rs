@@ -13,8 +13,8 @@ pub(super) fn told(node: &RaftNode) -> String {
 
 pub(super) fn entry_text(entry: &Message) -> String {
     let (seq, term) = (entry.seq.unwrap_or(0), entry.term.as_ref().map_or(0, |term| term.counter));
-    let what = match entry.message_type {
-        MessageType::Members => {
+    let what = match entry.record_type() {
+        RecordType::Members => {
             let Configuration { voters, learners, .. } =
                 entry.content.parse().expect("members are written by servers");
             let names =
@@ -26,23 +26,23 @@ pub(super) fn entry_text(entry: &Message) -> String {
                 format!("members {voters}, {} learns", names(learners.keys().collect()))
             }
         }
-        MessageType::Noop => "noop".into(),
+        RecordType::Noop => "noop".into(),
         _ => entry.message_id.clone(),
     };
     format!("{seq}@{term} {what}")
 }
 
-pub(super) fn describe(msg: &Message) -> String {
-    match msg.message_type {
-        MessageType::RequestVote => describe_vote(msg),
-        MessageType::Election => format!("ELECTION: {}", describe_vote(msg)),
-        MessageType::ElectionOk => "ELECTION_OK: I campaign".into(),
-        MessageType::Coordinator => {
+pub(super) fn describe(msg: &Envelope) -> String {
+    match msg.type_name() {
+        "REQUEST_VOTE" => describe_vote(msg),
+        "ELECTION" => format!("ELECTION: {}", describe_vote(msg)),
+        "ELECTION_OK" => "ELECTION_OK: I campaign".into(),
+        "COORDINATOR" => {
             let NewLeader { term } = msg.content.parse().expect("readable");
             format!("COORDINATOR term={}", term.counter)
         }
-        MessageType::AppendEntries => describe_append(msg),
-        MessageType::InstallSnapshot => match msg.content.parse().expect("readable") {
+        "APPEND_ENTRIES" => describe_append(msg),
+        "INSTALL_SNAPSHOT" => match msg.content.parse().expect("readable") {
             InstallSnapshot::Request { head, offset, data, .. } => format!(
                 "snapshot up to {}, bytes {offset} to {} of {}",
                 head.last_included_index,
@@ -52,11 +52,11 @@ pub(super) fn describe(msg: &Message) -> String {
             InstallSnapshot::Answer { offset, .. } => format!("has {offset} bytes of the snapshot"),
             InstallSnapshot::Installed { .. } => "a record".into(),
         },
-        MessageType::TimeoutNow => {
+        "TIMEOUT_NOW" => {
             let TimeoutNow { term } = msg.content.parse().expect("readable");
             format!("timeout now term={term}")
         }
-        MessageType::ReadIndex => match msg.content.parse().expect("readable") {
+        "READ_INDEX" => match msg.content.parse().expect("readable") {
             ReadIndex::Request { token, .. } => format!("read {token}?"),
             ReadIndex::Answer { token, index, .. } => format!("read {token} at {index}"),
         },
@@ -64,7 +64,7 @@ pub(super) fn describe(msg: &Message) -> String {
     }
 }
 
-pub(super) fn describe_vote(msg: &Message) -> String {
+pub(super) fn describe_vote(msg: &Envelope) -> String {
     match msg.content.parse().expect("readable") {
         RequestVote::Request {
             term, last_log_index, last_log_term, pre_vote, transfer, ..
@@ -83,7 +83,7 @@ pub(super) fn describe_vote(msg: &Message) -> String {
     }
 }
 
-pub(super) fn describe_append(msg: &Message) -> String {
+pub(super) fn describe_append(msg: &Envelope) -> String {
     match msg.content.parse().expect("readable") {
         AppendEntries::Request {
             term,

@@ -12,7 +12,7 @@ import { bestLanguage } from "../text/language_tags.js";
 import { Sheet, confirmed, hint } from "../widgets/dialog.js";
 import { $, element } from "../widgets/dom.js";
 
-/** @typedef {{language?: string, browser_language?: string}} Stored The fields of HOME. A guest has none. */
+/** @typedef {Pick<import("../../protocol.d.ts").HomeAnswer, "language" | "browser_language">} Stored The fields of HOME. A guest has none. */
 
 // Not the language in use: if its file could not be fetched, the page would reload again and again.
 const WANTED_AT_START = wantedLanguage();

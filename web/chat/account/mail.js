@@ -9,11 +9,10 @@ import { resetAddress } from "../widgets/layers.js";
 import { t } from "../text/language.js";
 
 /**
- * @typedef {(type: string, content?: object) => Promise<any>} Ask
- * @typedef {{email: string, confirmed: boolean, collects: boolean, refusal?: string}} Own
+ * @typedef {import("../../protocol.d.ts").Ask} Ask
+ * @typedef {import("../../protocol.d.ts").OwnAddress} Own
+ * @typedef {Partial<import("../../protocol.d.ts").MailAnswer>} Answer
  */
-
-/** @typedef {{offered?: boolean, own?: Own, unproven?: boolean, queued?: boolean, refusal?: string}} Answer */
 
 // How often an open dialog asks what has become of a mail that is queued.
 const WATCH_MS = 1500;
@@ -53,9 +52,9 @@ async function askAsStranger(content) {
 /** The forms for the own address, and for the tests. @param {Ask} ask */
 export async function mailPart(ask) {
   const { offered, own, queued } = await ask("MAIL", { kind: "show" });
-  /** @type {(type: string, verb: string, text: string, show?: (answer: Answer) => unknown) => HTMLElement} */
+  /** @type {(type: "MAIL" | "PUSH", verb: string, text: string, show?: (answer: Answer) => unknown) => HTMLElement} */
   const test = (type, verb, text, show) =>
-    form({ name: `test-${type.toLowerCase()}`, verb }, [hint(text)], () => ask(type, { kind: "test" }).then(show).then(() => t("It is on its way.")));
+    form({ name: `test-${type.toLowerCase()}`, verb }, [hint(text)], () => ask(type, { kind: "test" }).then(/** @type {(answer: object) => unknown} */ (show)).then(() => t("It is on its way.")));
   const push = [element("h3", {}, t("Push")), ...(await notificationAdvice()), test("PUSH", t("Send a test push"), t("A push goes to each device on which notifications are on."))];
   if (!offered && !own) return push;
   const [field, state, about] = [addressField(own?.email, false), hint(""), hint("")];
@@ -100,7 +99,7 @@ export async function unprovenAddressPart(ask) {
   if (!email) return { nodes: [], afterNewPassword: () => "" };
   const about = hint(t("Your address {{email}} was saved with an older version. It stops working when you change your password or link a sign-on. If it is yours, keep it first.", { email }));
   const made = form({ name: "keep-address", verb: t("Keep the address") }, [about], async () => {
-    await ask("MAIL", { kind: "set", email });
+    await ask("MAIL", { kind: "set", email: /** @type {string} */ (email) });
     made.replaceChildren(hint(t("Your address is {{email}}.", { email: email || "" })), made.getElementsByClassName("outcome")[0]);
     email = undefined;
     return t("It keeps working after a new password.");

@@ -57,7 +57,8 @@ export function askWithProof(dialog) {
   /** @type {ProvenSession | undefined} */
   let proven;
   dialog.addEventListener("close", () => proven?.end());
-  return async (...request) => {
+  /** @type {(...request: Parameters<Ask>) => Promise<any>} */
+  const askProven = async (...request) => {
     /** @param {{code?: string}} refusal @returns {Promise<object>} */
     const withNewProof = async (refusal) => {
       if (refusal.code !== "PROOF_NEEDED") throw refusal;
@@ -70,4 +71,5 @@ export function askWithProof(dialog) {
       return refusal.code === "PROOF_NEEDED" && proven?.isOpen ? proven.ask(...request).catch(withNewProof) : withNewProof(refusal);
     });
   };
+  return /** @type {Ask} */ (askProven);
 }

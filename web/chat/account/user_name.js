@@ -115,7 +115,6 @@ export class NameFields {
 export async function saveRealName(ask, { name, realName, replaces }) {
   if (!realName) return "";
   try {
-    /** @type {{people?: {display_name?: string}[]}} */
     const { people: [{ display_name: present } = {}] = [] } = await ask("PEOPLE", { names: [name] });
     if (!present || (replaces && present !== realName)) await ask("PERSON", { user: name, display_name: realName });
     return "";

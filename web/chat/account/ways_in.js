@@ -8,7 +8,7 @@ import { t } from "../text/language.js";
 
 /**
  * @typedef {import("../widgets/dialog.js").Ask} Ask
- * @typedef {{linked: boolean, has_password: boolean, has_factor: boolean, needs_factor: boolean, recovery_codes: number, passwords: string, issuer?: string}} Ways
+ * @typedef {Extract<import("../../protocol.d.ts").LoginAnswer, {kind: "shown"}>} Ways
  * @typedef {(password: string, chosen: undefined, change: "set-up" | "drop") => Promise<boolean>} Change Resolves to whether it was made.
  */
 

@@ -8,7 +8,7 @@ import { button, form, hint } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { t, tc } from "../text/language.js";
 
-/** @typedef {{ms: number, act: string, keys?: string[], values?: Record<string, string>, by?: string, user?: string, room?: string}} AuditRecord */
+/** @typedef {import("../../protocol.d.ts").AuditRecord} AuditRecord */
 
 /** Anybody can take another person's display name, so the user name stays beside it. @param {string} name */
 function personOf(name) {
@@ -32,7 +32,7 @@ export async function auditView(ask) {
   const field = element("input", { type: "search", name: "name", placeholder: label, autocapitalize: "none", aria: { label } });
   const list = element("ul", { className: "rows audit" });
   const note = Object.assign(hint(""), { role: "status" });
-  /** @type {{name?: string, before?: number}} */
+  /** @type {import("../../protocol.d.ts").AuditRequest} */
   let next = {};
   const older = button(t("Show older"), () => {
     load(next).catch((error) => note.replaceChildren(error.reason));
@@ -41,7 +41,7 @@ export async function auditView(ask) {
   /** @param {typeof next} wanted */
   async function load(wanted) {
     next = wanted;
-    const page = /** @type {{records: AuditRecord[], next?: number}} */ (await ask("AUDIT", wanted));
+    const page = await ask("AUDIT", wanted);
     await people.learn(page.records.flatMap(({ by = "", user = "" }) => [by, user]).filter(isName));
     // Another answer came first, or another name is wanted.
     if (next !== wanted) return undefined;

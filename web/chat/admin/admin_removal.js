@@ -20,7 +20,7 @@ async function lossOf(name) {
 /** @param {Administration} admin @param {Person} person @returns {Node[]} */
 export function removalForms(admin, { name, login }) {
   const user = `@${name}`;
-  /** @type {(kind: string, verb: string, about: string, consequence: () => string | Promise<string>) => HTMLFormElement} */
+  /** @type {(kind: "remove" | "erase", verb: string, about: string, consequence: () => string | Promise<string>) => HTMLFormElement} */
   const removal = (kind, verb, about, consequence) => form({ name: kind, verb }, [hint(about)], async () => {
     const sentences = [
       kind === "erase"

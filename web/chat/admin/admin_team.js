@@ -43,6 +43,7 @@ const languageSelect = (tag) => element("select", { name: "language" }, ...langu
 export function namingForm(team, done, tag) {
   const name = element("input", { name: "team", dir: "auto", autocomplete: "off", autofocus: Boolean(done), maxLength: 100, value: team, placeholder: "Roundtable" });
   const select = tag && languageSelect(tag);
+  /** @type {() => unknown} */
   const saveLanguage = () => select && ask("TEAM", { kind: "language", language: select.value });
   const save = () => ask("TEAM", { kind: "name", name: name.value }).then(saveLanguage).then(done).then(() => t("The name is saved."));
   const fields = [labelled(t("Name of the team"), name), ...(select ? [labelled(t("Language of the team, for invitation mails"), select)] : [])];

@@ -5,16 +5,7 @@ import { element } from "../widgets/dom.js";
 import { fullTime } from "../text/times.js";
 import { asSentence, t, translated } from "../text/language.js";
 
-/**
- * `UpgradeStatus` in src/domain/content/upgrade.rs.
- * @typedef {object} Upgrade
- * @property {string} version
- * @property {number} [until_ms]
- * @property {boolean} [waits_for_clock]
- * @property {string} [obstacle]
- * @property {{key: string, values?: import("../text/language.js").Values}} [obstacle_text]
- * @property {string[]} [held_back]
- */
+/** @typedef {import("../../protocol.d.ts").UpgradeStatus} Upgrade */
 
 /** @param {Upgrade} upgrade */
 function endOfTrial({ until_ms: end, waits_for_clock: waitsForClock }) {

@@ -1,4 +1,4 @@
-// The views in which an admin makes and revokes incoming webhooks. src/domain/webhook.rs explains their secrets.
+// The views in which an admin makes and revokes incoming webhooks. src/protocol/content/webhook.rs explains their secrets.
 
 import { mayTakeName } from "./admin_names.js";
 import { NameFields, saveRealName } from "../account/user_name.js";

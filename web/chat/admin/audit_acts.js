@@ -5,7 +5,7 @@ import { tParts, tnParts } from "../text/language.js";
 /** @typedef {import("../text/language.js").ValuesWithNodes} Values */
 
 /**
- * The phrase and the sentence for each key. A test in src/domain/content/audit/act.rs compares the keys and phrases with those of the server.
+ * The phrase and the sentence for each key. A test in src/protocol/content/audit/act.rs compares the keys and phrases with those of the server.
  * A stored phrase has `{user}` and `{room}` literally, and a value in place of any other name in braces. The first match counts.
  * @type {Record<string, [string, (values: Values) => (string | Node)[]]>}
  */

@@ -10,12 +10,11 @@ import { formatList, t } from "../text/language.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room */
 
-/** @param {Room} room @returns {Promise<{members?: string[], rules?: {ban?: string}[]}>} */
+/** @param {Room} room @returns {Promise<Partial<import("../../protocol.d.ts").RoomStatus>>} */
 const statusOfRoom = async (room) => (await ask("STATUS", undefined, room.id)).rooms?.[0] ?? {};
 
 /** The account, or the guest in `room`, that has the name `typed`. @param {Room} room @param {string} typed @returns {Promise<string>} */
 async function userCalled(room, typed) {
-  /** @type {{found: {ids: string[]}[]}} */
   const { found: [{ ids }] } = await ask("RESOLVE", { of: "person", names: [typed] });
   if (ids.length > 1) throw new Error(t("Several people have this name. Give one of the user names {{names}}.", { names: formatList(ids, "disjunction") }));
   const user = ids[0] ?? (await statusOfRoom(room)).members?.find((member) => member === asUserName(typed));
@@ -45,7 +44,7 @@ export function showBans(room) {
     return element("li", {}, form({ name: "lift", verb: t("Lift the ban") }, [about], () => ask("MODE", { change: { no_rule: { ban: mask } } }, room.id).then(draw)));
   };
   const view = async () => {
-    const masks = ((await statusOfRoom(room)).rules ?? []).flatMap((rule) => rule.ban ?? []);
+    const masks = ((await statusOfRoom(room)).rules ?? []).flatMap((rule) => /** @type {{ban?: string}} */ (rule).ban ?? []);
     await people.learn(masks.filter(isName));
     const field = element("input", { name: "person", dir: "auto", autocomplete: "off", autocapitalize: "none", required: true, maxLength: 200 });
     const work = async () => ((await ban(room, await userCalled(room, field.value.trim().replace(/^@/, "")))) ? draw() : undefined);

@@ -7,7 +7,7 @@ import { signOf } from "../messages/icons.js";
 import { warn } from "../shell/notice.js";
 import { isolated } from "../text/text.js";
 
-/** @typedef {{file: number, name: string, size: number, media?: string, preview?: number, width?: number, height?: number}} SharedFile */
+/** @typedef {import("../../protocol.d.ts").SharedFile} SharedFile */
 
 const WIDTH_MAX = 360;
 const HEIGHT_MAX = 240;

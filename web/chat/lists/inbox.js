@@ -16,14 +16,14 @@ import { firstPages, revisions } from "./loading.js";
 
 /**
  * @typedef {import("../messages/quoted.js").Chat} Chat
- * @typedef {{index: number, room_id: string, reason: "mention" | "reply" | "invitation", by: string, ms: number, thread?: number, is_read?: boolean, message?: Chat}} Item
+ * @typedef {import("../../protocol.d.ts").InboxItem} Item
  */
 
 /** @param {Item} item */
 const isReminder = ({ by, reason }) => reason === "mention" && by === chat.session?.name;
 
 /** @param {Item} item */
-const valuesOf = ({ by, room_id: id }) => ({ name: by && isolated(nameOf(by)), room: isolated(titleOf(id)) });
+const valuesOf = ({ by = "", room_id: id }) => ({ name: by && isolated(nameOf(by)), room: isolated(titleOf(id)) });
 
 /** Only an invitation can be without a name: that of an operator. @param {Item} item */
 function sentenceOf(item) {

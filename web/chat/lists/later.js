@@ -19,7 +19,7 @@ import { element } from "../widgets/dom.js";
 import { entry } from "./entry.js";
 import { firstPages, revisions } from "./loading.js";
 
-/** @typedef {import("../messages/timers.js").Timer & {at: number, repeat?: import("../text/week.js").Repeat}} Timer @typedef {import("../messages/quoted.js").Chat} Chat */
+/** @typedef {import("../../protocol.d.ts").Timer} Timer @typedef {import("../messages/quoted.js").Chat} Chat */
 
 /** @param {Timer} timer @returns {Promise<number | undefined>} the index of the message of which it reminds */
 async function subjectOf({ text, room_id: room, quote: reference }) {

@@ -15,11 +15,14 @@ export const noteRevision = (room) => revisions.set(room, (revisions.get(room) ?
  * @param {"INBOX" | "MARKED"} type @param {number} pages @param {string} [room] @returns {Promise<{found: any[], hasMore: boolean}>}
  */
 export async function firstPages(type, pages, room) {
+  /** @type {any[]} */
   const found = [];
+  /** @type {number | undefined} */
   let before;
   for (let page = 0; page < pages && (page === 0 || before); page += 1) {
+    /** @type {Partial<import("../../protocol.d.ts").InboxPage & import("../../protocol.d.ts").HistoryPage>} */
     const answer = await ask(type, { before }, room);
-    found.push(...(answer.items ?? answer.messages));
+    found.push(...(answer.items ?? answer.messages ?? []));
     before = answer.next;
   }
   await Promise.all([people.learn(found.map((one) => one.by ?? one.sender_id)), learnTitles(found.map((one) => one.room_id))]);

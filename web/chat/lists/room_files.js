@@ -38,7 +38,7 @@ async function rowsOf(said) {
   }));
 }
 
-/** @typedef {{rows: Row[], pages: number, before?: any, isIncomplete: boolean}} Found `before` continues the search. */
+/** @typedef {{rows: Row[], pages: number, before?: number, isIncomplete: boolean}} Found `before` continues the search. */
 
 /** @type {Found} */
 const NOTHING = { rows: [], pages: 0, isIncomplete: false };
@@ -48,7 +48,6 @@ async function search(room, wanted, earlier) {
   const query = `has:file-or-quote in:${room.isPrivate ? `@${room.name}` : room.id}`;
   let found = earlier;
   while (found.pages < wanted && (found.pages === 0 || found.before)) {
-    /** @type {{messages: Chat[], next?: any, incomplete?: boolean}} */
     const { messages, next, incomplete = false } = await ask("SEARCH", { query, before: found.before, as_member: !room.isVisited });
     await people.learn(messages.map((said) => said.sender_id));
     const rows = (await Promise.all(messages.map(rowsOf))).flat();

@@ -59,7 +59,7 @@ async function unreadIn(room, most) {
 
 /** @param {Room} room @param {Item[]} items newest first */
 function markThreads(room, items) {
-  const lastReplies = new Map(items.filter((item) => item.thread).reverse().map((item) => [item.thread, item.index]));
+  const lastReplies = new Map(items.filter((item) => item.thread).reverse().map((item) => [/** @type {number} */ (item.thread), item.index]));
   return Promise.all([...lastReplies].map(([index, last]) => ask("READ_THREAD", { index, up_to: last }, room.id)));
 }
 

@@ -46,7 +46,7 @@ export const hasTag = (text, name) => tagsOf(text).slice(6, -1).split(";").some(
 export const wordsOf = (text) => withoutCommand(actionOf(text) ?? text);
 // The same, but empty if they only stand in for its quotation or its `files`.
 export const commentOf = (text, files) => ([hasTag(text, "quote") && FORWARDED, files && namesOf(files)].includes(wordsOf(text)) ? "" : wordsOf(text));
-// What the sender does, if the text says that; as in src/domain/chat_text.rs.
+// What the sender does, if the text says that; as in src/protocol/post.rs.
 export function actionOf(text) {
   const said = withoutTags(text);
   const [, what, rest] = /^\u0001(ACTION|TOPIC) ([^]*)\u0001$/.exec(said) ?? [];

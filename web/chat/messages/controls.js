@@ -11,17 +11,8 @@ import { expectReply } from "./bot_commands.js";
 import { showWords } from "./words.js";
 
 /**
- * @typedef {object} Control As in src/domain/content/controls.rs.
- * @property {string} id
- * @property {string} [group]
- * @property {string} label
- * @property {string} [value]
- * @property {{label: string, value: string}[]} [options]
- * @property {string} [url]
- * @property {string} [style]
- * @property {Confirmation} [confirm]
- * @property {number} [line]
- * @typedef {{title: string, text: string, yes: string, no: string, style?: string}} Confirmation
+ * @typedef {import("../../protocol.d.ts").Control} Control
+ * @typedef {import("../../protocol.d.ts").Confirmation} Confirmation
  * @typedef {{control: Control, node: HTMLElement}} Drawn
  */
 

@@ -111,7 +111,7 @@ export class DraftLink {
     const { text, link } = draftOf(user, draft);
     if (link || firstLink(text) !== url) return;
     this.#keep(user, draft, { url, preview });
-    if (!pieces) return;
+    if (!preview || !pieces) return;
     const { picture, thumbnail } = await uploadedPicture(url, pieces);
     const isWanted = JSON.stringify(draftOf(user, draft).link?.preview) === JSON.stringify(preview);
     if (isWanted) this.#keep(user, draft, { url, preview: { ...preview, picture }, thumbnail, uploadedAt: Date.now() });

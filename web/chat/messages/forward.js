@@ -33,7 +33,7 @@ async function download({ file, name }) {
 /** Only a member can write, so the user joins the room `id`. @param {string} id @param {string} text @param {{reference?: string, files?: Download[]}} parts */
 async function post(id, text, { reference, files = [] }) {
   if (!chat.session?.isIn(id)) {
-    const { rooms: [listing] = [] } = await ask("ROOMS", undefined, id).catch(() => ({}));
+    const { rooms: [listing] = [] } = await ask("ROOMS", undefined, id).catch(() => ({ rooms: [] }));
     if (listing?.no_writing) throw new Error(translationOf(listing.no_writing) ?? listing.no_writing);
     chat.roster?.open(chat.roster.enter(id), true);
   }

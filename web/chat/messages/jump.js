@@ -32,7 +32,10 @@ export function takeLink(click, addresses) {
   return link;
 }
 
-// Resolves to the {index, stamp} of a message, of which `link` has one. Neither is set if this site lacks the message.
+/**
+ * Resolves to the index and the stamp of a message, of which `link` has one. Neither is set if this site lacks the message.
+ * @type {(room: string, link: Partial<import("../../protocol.d.ts").Link>) => Promise<Partial<import("../../protocol.d.ts").Link>>}
+ */
 export const completeLink = (room, link) => ask("HOME", { link }, room).then((answer) => answer.link ?? {}, () => ({}));
 
 export async function linkTo(room, seq) {

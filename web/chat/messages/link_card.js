@@ -5,7 +5,7 @@ import { language, t } from "../text/language.js";
 import { urlOf } from "../text/links.js";
 import { element } from "../widgets/dom.js";
 
-/** @typedef {{url: string, title: string, description?: string, picture?: number}} LinkPreview as in src/domain/content/link_preview.rs */
+/** @typedef {import("../../protocol.d.ts").LinkPreview} LinkPreview */
 
 /** @param {string} link as a text has it @returns {URL | undefined} */
 export const targetOf = (link) => urlOf(link.replace(/^www\./i, "https://$&"));

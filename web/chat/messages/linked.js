@@ -13,8 +13,8 @@ import { completeLink, linkIn } from "./jump.js";
 
 /**
  * @typedef {{href: string, id: string, seq: number, stamp?: number, isThread: boolean}} Link
- * @typedef {{text?: string, files?: import("../files/file_view.js").SharedFile[], link_preview?: import("./link_card.js").LinkPreview, edited_ms?: number, written_ms?: number}} Details
- * @typedef {{id?: string, question: {message?: number, quoted_by?: number, reference?: string, readers_of?: string}}} Quotation The room and the content of a QUOTATION.
+ * @typedef {import("../../protocol.d.ts").Update} Details
+ * @typedef {{id?: string, question: import("../../protocol.d.ts").QuotationRequest}} Quotation The room and the content of a QUOTATION.
  * @typedef {Link | Quotation} Source
  * @typedef {Details & {state: "shown", id: string, seq: number, sender: string, at?: number, text: string}} Shown
  * @typedef {Shown | {state: "hidden" | "gone" | "failed", id?: string, seq?: number}} Linked
@@ -66,7 +66,7 @@ async function askLink({ id, seq: index, stamp }, entry) {
 /** @param {Quotation} quotation @returns {Promise<Answer>} */
 async function askQuotation({ id, question }) {
   const { quoted = [], reference, has_outsiders: hasOutsiders } = await ask("QUOTATION", question, id);
-  const chain = quoted.map((/** @type {any} */ { state, message, details }) => (state === "shown" ? shown(message, details) : { state }));
+  const chain = quoted.map((one) => (one.state === "shown" ? shown(one.message, one.details) : { state: one.state }));
   return { chain: chain.length > 0 ? chain : [{ state: "gone" }], reference, hasOutsiders };
 }
 

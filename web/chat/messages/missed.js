@@ -8,7 +8,7 @@ import { folded, isolated } from "../text/text.js";
 import { firstWordOf } from "../text/typed_names.js";
 import { element } from "../widgets/dom.js";
 
-/** @typedef {import("../model/rooms.js").Room} Room @typedef {{mention: string, why: string, users?: string[]}} Missed */
+/** @typedef {import("../model/rooms.js").Room} Room @typedef {import("../../protocol.d.ts").Missed} Missed */
 
 const SENTENCES_MAX = 3;
 const NAMES_MAX = 5;
@@ -52,7 +52,7 @@ export async function warnOfMissed(id, text, ...before) {
   // A warning about an earlier message would seem to be about this one.
   if (shownWarning?.isConnected) clearWarning();
   if (!room || !people.isTeam || !chat.roster?.isKept || !/[@＠]/.test(text)) return;
-  /** @type {{missed?: Missed[]}} */
+  /** @type {Partial<import("../../protocol.d.ts").Reach>} */
   const { missed: all = [] } = await ask("RESOLVE", { mentions_in: text }, id).catch(() => ({}));
   const missed = all.filter(({ why, mention }) => !(why === "unknown" && declined.delete(folded(firstWordOf(mention)))));
   await people.learn(missed.flatMap(({ users = [] }) => users));

@@ -40,9 +40,9 @@ function messageReminder(text) {
 }
 
 /**
- * `Missed` in src/domain/content/reach.rs, and `Notice` in src/domain/content/notice.rs.
- * @typedef {{mention: string, why?: string, users: string[]}} Missed
- * @typedef {{key: string, room?: string, reason?: string, values?: import("../text/language.js").Values, missed?: Missed[], ends_repeat?: boolean}} Keyed
+ * A notice of the servers, or what the English text of an old one tells.
+ * @typedef {Required<Omit<import("../../protocol.d.ts").Missed, "why">> & {why?: string}} Missed
+ * @typedef {Partial<Omit<Extract<import("../../protocol.d.ts").Notice, {key: "not_sent"}>, "key">> & {key: import("../../protocol.d.ts").Notice["key"], missed?: Missed[]}} Keyed
  */
 
 /** @param {Missed} missed @returns {string | undefined} */

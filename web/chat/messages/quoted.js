@@ -12,14 +12,14 @@ import { tagsOf, withQuote } from "./commands.js";
 import { chainOf, lookUp, noteUpdate } from "./linked.js";
 import { knowledgeFor, lineOf } from "./words.js";
 
-/** @typedef {{room_id: string, seq: number, sender_id: string, timestamp: number, content: string}} Chat */
+/** @typedef {import("../../protocol.d.ts").QuotedMessage} Chat */
 
 const DETAILS_MAX = 1000;
 // A result of a search shows this many characters. If the first found word comes later, the result begins shortly before it.
 const FOUND_LENGTH = 400;
 const BEFORE_FOUND = 80;
 
-/** The latest details, also of rooms that are not on the user's list. They precede the answer that has their message. @type {Map<number, {content: {files?: object[], edited_ms?: number, written_ms?: number}}>} */
+/** The latest details, also of rooms that are not on the user's list. They precede the answer that has their message. @type {Map<number, {content: import("../../protocol.d.ts").Update}>} */
 const details = new Map();
 /** @type {WeakMap<Element, () => void>} */
 const drawers = new WeakMap();
@@ -33,7 +33,7 @@ export function noteDetails(seq, content = {}) {
   if (details.size > DETAILS_MAX) details.delete([...details.keys()][0]);
 }
 
-/** @param {number} seq of a message in the latest answer @returns {{files?: any[], written_ms?: number}} */
+/** @param {number} seq of a message in the latest answer @returns {import("../../protocol.d.ts").Update} */
 export const filesOf = (seq) => details.get(seq)?.content ?? {};
 
 /** `text` from shortly before the index `found`. It cuts no link, and a block of code stays one. @param {string} text @param {number} found */

@@ -24,7 +24,7 @@ import { previewOf } from "./quoted.js";
 import { subjectOf } from "./quoting.js";
 import { RepeatFields } from "./repeat_fields.js";
 
-/** @typedef {{id?: string, at?: number, text: string, typedSigns?: number[], room_id?: string, quote?: string, link_preview?: import("./link_card.js").LinkPreview, notice?: import("./notices.js").Keyed, repeat?: Partial<import("../text/week.js").Repeat>, isTyped?: boolean, isOutdated?: () => boolean}} Timer
+/** @typedef {{id?: string, at?: number, text: string, typedSigns?: number[], room_id?: string, quote?: string, link_preview?: import("./link_card.js").LinkPreview, notice?: import("../../protocol.d.ts").Notice, repeat?: Partial<import("../text/week.js").Repeat>, isTyped?: boolean, isOutdated?: () => boolean}} Timer
  * A new one has no id, and a reminder has no room. A typed text is nowhere else. `isOutdated` tells whether its draft has changed since. */
 
 const MINUTE_MS = 60_000;
@@ -76,7 +76,7 @@ function timeFields(at, usual) {
 /**
  * The fields for one time, and for a repetition in their place.
  * @param {Omit<Timer, "text">} timer
- * @returns {{fields: HTMLElement[], chosen: () => Promise<{at: number, repeat?: object}>}}
+ * @returns {{fields: HTMLElement[], chosen: () => Promise<{at: number, repeat?: Partial<import("../../protocol.d.ts").Repeat>}>}}
  */
 function scheduleFields({ at, room_id: room, repeat }) {
   const single = timeFields(at, room ? "Tomorrow morning" : "In an hour");
@@ -127,7 +127,7 @@ export function editTimer({ id, at, text: stored, typedSigns = [], room_id: room
     if (room && quote && words.value !== value) textOnly(line.replace(AUTHOR, ""), t("A command cannot be sent later."));
     const wish = { ...schedule, text: await withEmoji(room ? textOnly(line, t("A command cannot be sent later.")) : line) };
     if (id) await ask("TIMER", { kind: "change", id, ...wish });
-    else await ask("TIMER", { kind: "set", id: randomHex(4), what: room ? "message" : "reminder", quote, link_preview, ...wish }, room);
+    else await ask("TIMER", { kind: "set", id: randomHex(4), what: room ? "message" : "reminder", quote, link_preview, .../** @type {Pick<import("../../protocol.d.ts").Timer, "at" | "text" | "repeat">} */ (wish) }, room);
     sheet.dialog.close();
     done?.();
     const outcome = room

@@ -4,17 +4,7 @@ import { ask, chat } from "./state.js";
 import { tn } from "../text/language.js";
 import { isName } from "../text/text.js";
 
-/**
- * @typedef {object} Entry an item of DIRECTORY or ROOMS
- * @property {string} room_id
- * @property {string} [title]
- * @property {string} [description]
- * @property {number} [members]
- * @property {boolean} [followed]
- * @property {boolean} [private]
- * @property {boolean} [default]
- * @property {string} [writers]
- */
+/** @typedef {import("../../protocol.d.ts").ListedRoom} Entry an item of DIRECTORY or ROOMS */
 
 /** By the room's id. @type {Map<string, string | undefined>} */
 export const titles = new Map();
@@ -44,6 +34,6 @@ export async function livelyRooms() {
 /** Resolves when the titles of these rooms are known. @param {string[]} ids */
 export async function learnTitles(ids) {
   const unknown = [...new Set(ids)].filter((id) => chat.session?.hasMembers && isName(id) && !titles.has(id));
-  const answers = await Promise.all(unknown.map((id) => ask("ROOMS", undefined, id).catch(() => ({}))));
+  const answers = await Promise.all(unknown.map((id) => ask("ROOMS", undefined, id).catch(() => ({ rooms: [] }))));
   for (const [at, id] of unknown.entries()) titles.set(id, answers[at].rooms?.[0]?.title);
 }

@@ -9,10 +9,10 @@ import { t } from "../text/language.js";
 import { GROUPS } from "../text/text.js";
 
 /**
- * @typedef {{from: number, to: number, zone: string}} Hours in minutes after midnight
- * @typedef {{days: number[][], zone: string}} Week with `from` and `to` of each day from Monday on
- * @typedef {{status?: string, status_until?: number, photo?: number, quiet_until?: number, quiet_hours?: Hours, quiet_week?: Week}} Card
- * @typedef {{id: string, name: string, collapsed?: boolean, rooms?: string[]}} Section
+ * @typedef {import("../../protocol.d.ts").QuietHours} Hours in minutes after midnight
+ * @typedef {import("../../protocol.d.ts").QuietWeek} Week with `from` and `to` of each day from Monday on
+ * @typedef {import("../../protocol.d.ts").Card} Card
+ * @typedef {import("../../protocol.d.ts").Section} Section
  */
 
 // A timer of the browser cannot wait for months.
@@ -42,7 +42,7 @@ const fresh = () => ({
   groups: new Map(),
   /** What the link of a call begins with. Empty if the team has no meeting service. */
   meeting: "",
-  /** The slash commands of bots, by their names. @type {Map<string, {bot: string, hint?: string}>} */
+  /** The slash commands of bots, by their names. @type {Map<string, import("../../protocol.d.ts").BotCommand>} */
   commands: new Map(),
   /** @type {Card} */
   card: {},
@@ -112,7 +112,7 @@ function timeIn(timeZone) {
 /** @param {string} time such as 22:30 */
 export const minuteOf = (time) => time.split(":").reduce((sum, part) => sum * 60 + Number(part), 0);
 
-/** Whether its owner wants no notification now, as in src/domain/content/quiet.rs. @param {Card} card */
+/** Whether its owner wants no notification now, as in src/protocol/content/quiet.rs. @param {Card} card */
 export function isQuiet({ quiet_until: until = 0, quiet_hours: hours, quiet_week: week }) {
   if (chatNow() < until) return true;
   const zone = (week ?? hours)?.zone;

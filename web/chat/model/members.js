@@ -99,6 +99,7 @@ export class Members {
     const found = query ? { query, names: earlier } : undefined;
     this.#found = found;
     if (!found) return;
+    /** @type {Partial<import("../../protocol.d.ts").People>} */
     const page = await ask("ROSTER", { query, after }, chat.present?.id).catch(() => ({}));
     Object.assign(found, { names: [...(after ? earlier : []), ...this.#learnPeople(page.people ?? [])], next: page.next });
   }
@@ -148,7 +149,7 @@ export class Members {
     try {
       do {
         pages.push(await ask("ROSTER", { after }, room.id));
-        after = pages.at(-1).next;
+        after = pages.at(-1)?.next;
       } while (after && pages.length < this.#pages);
     } catch {
       // An account that may not list the members still sees who is in the room.

@@ -37,7 +37,7 @@ export function search(word, isAddressee = false) {
   if (made.isDone) return made;
   const answers = Promise.all([ask("ROSTER", { query: word }), isAddressee && isName(name) ? ask("USERS", { names: [name] }) : undefined]).then(([page, online]) => {
     people.add(page.people ?? []);
-    Object.assign(made, { isComplete: !page.next, isGuest: online?.users?.length > 0 });
+    Object.assign(made, { isComplete: !page.next, isGuest: Boolean(online?.users?.length) });
     if (made.isComplete) completed.add(key);
     else completed.delete(key);
   });

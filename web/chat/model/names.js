@@ -4,7 +4,7 @@ import { labelOf, titles } from "./directory.js";
 import { people } from "./people.js";
 import { ask, changed } from "./state.js";
 
-/** @typedef {{ids: string[], chars?: number}} Meaning The rooms or users that fit. A mention of a display name has its length in code points. */
+/** @typedef {import("../../protocol.d.ts").Meaning} Meaning The rooms or users that fit. A mention of a display name has its length in code points. */
 
 // A request has at most this many names.
 export const ASKED_MAX = 50;

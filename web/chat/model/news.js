@@ -21,7 +21,7 @@
  * @property {Arrival} message
  * @property {{room: Room, message: Message}} missed the last message of a room that has just appeared
  * @property {{room: Room, count: number, wasCatchingUp: boolean}} history `count` earlier messages were added
- * @property {{id: string, update: {seq: number, sender_id: string, message_id: string, position?: number, content?: {text?: string, cause?: string}}}} updated
+ * @property {{id: string, update: {seq: number, sender_id: string, message_id: string, position?: number, content?: import("../../protocol.d.ts").Update}}} updated
  * @property {{id: string, sender: string, messageId: string, seq: number}} deleted
  * @property {{room: Room}} gap some messages are on a server that is gone
  * @property {{id: string, room?: Room, code: string, reason: string, kickedBy?: string}} closed the servers do not let the user into a room

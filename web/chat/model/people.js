@@ -10,7 +10,7 @@ const NAMES_MAX = 200;
 /** @type {Record<string, string>} */
 const ROLES = { admin: t("admin"), moderator: t("moderator") };
 
-/** @typedef {{name: string, display_name?: string, role?: string, online?: boolean, disabled?: boolean, restricted?: boolean, bot?: boolean}} Person */
+/** @typedef {import("../../protocol.d.ts").Person} Person */
 
 class People {
   /** Whether the design has display names, and so edits, reactions and threads. `ring` has none. */

@@ -22,7 +22,7 @@ export function headingNumbers(sections) {
   return ({ id, isFavourite, isConversation }) => (isFavourite ? 0 : (own.get(id) ?? sections.length + 1 + Number(isConversation)));
 }
 
-/** @param {{kind: string, id: string} & Record<string, unknown>} section see SectionChange in src/domain/content/personal.rs */
+/** @param {import("../../protocol.d.ts").SectionChange} section */
 export const changeSection = (section) => ask("PROFILE", { section });
 
 /** @param {string} name @returns {Promise<string>} the id of the new section */

@@ -44,7 +44,7 @@ export const act = (step) => chat.connection.do(step);
 /**
  * Resolves to the content of the answer, which may come from the next server, or rejects with {code, reason}.
  * It does neither if the session ends first.
- * @param {string} type @param {object} [content] @param {string} [room] @returns {Promise<any>}
+ * @type {import("../../protocol.d.ts").Ask}
  */
 export const ask = (type, content, room) => askOver(chat.session && chat.connection, type, content, room);
 

@@ -59,7 +59,7 @@ export async function newToken() {
   return id && { text: `rt-${digits}`, id };
 }
 
-// The same for the two halves of a webhook, as in src/domain/webhook.rs.
+// The same for the two halves of a webhook, as in src/protocol/content/webhook.rs.
 export async function newWebhook() {
   const [digits, salt] = [randomHex(16), randomHex(16)];
   const token = await digest("webhook", digits + salt);

@@ -3,7 +3,7 @@
 import { ENGLISH, language, translated, translationOf } from "../text/language.js";
 
 /**
- * @param {{site_url?: string}} [error] the content of an ERROR
+ * @param {Partial<import("../../protocol.d.ts").Refusal>} [error] the content of an ERROR
  * @returns {string | undefined} the site at which the account logs in, or the address of a recovered chat
  */
 export const siteUrlOf = (error) => /^https?:\/\/\S+$/.exec(error?.site_url ?? "")?.[0];

@@ -12,6 +12,7 @@ async function colleagues(room) {
   const found = [];
   let after;
   do {
+    /** @type {import("../../protocol.d.ts").People} */
     const page = await ask("ROSTER", { after }, room);
     found.push(...(page.people ?? []));
     after = page.next;

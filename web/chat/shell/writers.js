@@ -13,7 +13,7 @@ const WRITERS = { open: t("Everybody who can read it"), read_only: t("Read-only:
 /** @param {import("../model/rooms.js").Room} room */
 export function showWriters(room) {
   const sheet = new Sheet(t("Who can write"));
-  /** @param {(string | object)[]} changes */
+  /** @param {import("../../protocol.d.ts").AccessChange[]} changes */
   const save = async (...changes) => {
     await Promise.all(changes.map((change) => ask("ACCOUNT", { kind: "access", room: room.id, change })));
     chat.roster?.refresher.soon();
@@ -30,7 +30,7 @@ export function showWriters(room) {
   const view = async () => {
     const { rooms: [{ writers, writing = [] }] } = await ask("ROOMS", undefined, room.id);
     const select = choice("writers", WRITERS, writers ? "read_only" : "open");
-    const setting = form({ name: "writers", verb: t("Save") }, [labelled(t("Who can write"), select)], () => save(select.value));
+    const setting = form({ name: "writers", verb: t("Save") }, [labelled(t("Who can write"), select)], () => save(/** @type {keyof typeof WRITERS} */ (select.value)));
     if (!writers) return [setting];
     await people.learn(writing);
     const add = () => choosePeople({

@@ -3,7 +3,7 @@
 import { spellings } from "./text.js";
 
 /**
- * @typedef {{name: string, display_name?: string, disabled?: boolean}} Person
+ * @typedef {import("../../protocol.d.ts").Person} Person
  * @typedef {{user: string, length: number, isUnsure?: boolean}} Fit A user, and how much of the text names that user. An unsure fit is never a guess.
  */
 

@@ -2,7 +2,7 @@
 
 import { formatList, formatNumber, language, t } from "./language.js";
 
-/** @typedef {{weekdays?: number[], day_of_month?: number, minute: number, zone: string}} Repeat `Repeat` in src/domain/content/repeat.rs */
+/** @typedef {import("../../protocol.d.ts").Repeat} Repeat */
 
 export const ownZone = () => new Intl.DateTimeFormat().resolvedOptions().timeZone;
 

@@ -5,7 +5,7 @@ import { closeLayer, dismiss, openLayer } from "./layers.js";
 import { asSentence, language, t } from "../text/language.js";
 
 /**
- * @typedef {(type: string, content?: object, room?: string) => Promise<object>} Ask A request to the servers. Rejects with {code, reason}.
+ * @typedef {import("../../protocol.d.ts").Ask} Ask A request to the servers. Rejects with {code, reason}.
  * @typedef {Node | string} Child
  */
 

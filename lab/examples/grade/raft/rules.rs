@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use roundtable::domain::raft_content::RequestVote;
-use roundtable::domain::{Message, MessageType};
+use roundtable::protocol::Envelope;
+use roundtable::protocol::content::raft::RequestVote;
 
 use super::server::Server;
 use crate::moves::{Host, id};
@@ -25,8 +25,8 @@ pub(super) struct Ballot {
 
 impl Ballot {
     /// The request in `msg`, before `voter` has handled it.
-    pub(super) fn of(candidate: Host, msg: &Message, voter: &Server) -> Option<Self> {
-        let is_vote = msg.message_type == MessageType::RequestVote;
+    pub(super) fn of(candidate: Host, msg: &Envelope, voter: &Server) -> Option<Self> {
+        let is_vote = msg.type_name() == "REQUEST_VOTE";
         let content = is_vote.then(|| msg.content.parse().ok())??;
         let RequestVote::Request { term, last_log_index, last_log_term, pre_vote, .. } = content
         else {

@@ -3,9 +3,10 @@
 use std::fmt;
 use std::time::Instant;
 
-use roundtable::domain::raft_content::RequestVote;
-use roundtable::domain::{Incarnation, MessageType, NodeId, ServerState};
+use roundtable::domain::{Incarnation, NodeId, ServerState};
 use roundtable::network::transport::Outbox;
+use roundtable::protocol::RecordType;
+use roundtable::protocol::content::raft::RequestVote;
 use roundtable::server::Step;
 use roundtable::server::consensus::raft::{RaftNode, RaftTiming};
 
@@ -99,7 +100,7 @@ impl Server {
     /// The term and the vote that a restart would find.
     pub(super) fn vote_on_disk(&self) -> Option<(u64, NodeId)> {
         let synced = self.disk.records().into_iter().take(self.disk.synced() as usize);
-        let last = synced.rev().find(|record| record.message_type == MessageType::RequestVote)?;
+        let last = synced.rev().find(|record| record.record_type() == RecordType::RequestVote)?;
         let Ok(RequestVote::Voted { term, voted_for }) = last.content.parse() else { return None };
         Some((term, voted_for?))
     }

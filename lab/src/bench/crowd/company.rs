@@ -5,9 +5,9 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use crossbeam_channel::{RecvTimeoutError, Sender, bounded};
-use roundtable::domain::content::{AccessChange, AccountContent, NewLogin, NewToken, Role};
 use roundtable::domain::ids::Name;
 use roundtable::network::tls::ClientTls;
+use roundtable::protocol::content::{AccessChange, AccountContent, NewLogin, NewToken, Role};
 use serde_json::{Value, json};
 
 use super::page::user_of;

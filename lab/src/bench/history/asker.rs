@@ -11,8 +11,9 @@ use serde_json::{Value, json};
 
 use crate::bench::gather::reason;
 use crate::bench::watch::{Halt, Watch};
-use roundtable::domain::content::{ClientJoin, SearchPage};
-use roundtable::domain::{Message, MessageType, Secret};
+use roundtable::domain::Secret;
+use roundtable::protocol::Envelope;
+use roundtable::protocol::content::{ClientJoin, SearchPage};
 
 /// The room for its own messages.
 const OWN_ROOM: &str = "news";
@@ -86,7 +87,7 @@ impl Asker {
         Err(Halt::failed(format!("a message is not found after {INDEX_LIMIT:?}")))
     }
 
-    fn ask(&mut self, mut request: Value) -> Result<(Message, Duration), Halt> {
+    fn ask(&mut self, mut request: Value) -> Result<(Envelope, Duration), Halt> {
         self.asked += 1;
         let id = format!("{}-{}", self.user, self.asked);
         request["message_id"] = id.as_str().into();
@@ -99,18 +100,18 @@ impl Asker {
             }
             let (body, took) = (line.trim_end().as_bytes(), begin.elapsed());
             let msg =
-                Message::decode(body).map_err(|_| Halt::failed(format!("cannot read {line}")))?;
-            match msg.message_type {
-                MessageType::Heartbeat => {
+                Envelope::decode(body).map_err(|_| Halt::failed(format!("cannot read {line}")))?;
+            match msg.type_name() {
+                "HEARTBEAT" => {
                     self.stream.get_mut().write_all(b"{\"type\":\"HEARTBEAT\"}\n")?;
                 }
-                MessageType::Error => {
+                "ERROR" => {
                     return Err(Halt::failed(format!(
                         "a server refuses {request}: {}",
                         reason(body)
                     )));
                 }
-                MessageType::Ack | MessageType::History if msg.message_id == id => {
+                "ACK" | "HISTORY" | "SEARCH" if msg.message_id == id => {
                     return Ok((msg, took));
                 }
                 _ => {}

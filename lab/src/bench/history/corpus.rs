@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use fastrand::Rng;
 
 use crate::bench::watch::Halt;
-use roundtable::domain::Message;
+use roundtable::protocol::Message;
 
 /// The number of rooms, and of senders.
 pub(super) const ROOMS: usize = 50;
@@ -103,7 +103,6 @@ impl Corpus {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use roundtable::domain::MessageType;
 
     #[test]
     fn texts_have_about_100_bytes_and_a_changed_one_is_noticed() {
@@ -111,8 +110,7 @@ mod tests {
         let bytes: usize = (0..10_000).map(|number| corpus.text(number).len()).sum();
         assert!((97..=105).contains(&(bytes / 10_000)), "{bytes}");
         assert_eq!((0..10_000).map(room_of).collect::<BTreeSet<_>>().len(), ROOMS);
-        let chat = Message::new(MessageType::Chat, "user49").with_id("0").in_room("room49");
-        let with = |text: String| Message { content: text.as_str().into(), ..chat.clone() };
+        let with = |text: String| Message::chat("user49", text).with_id("0").in_room("room49");
         assert_eq!(corpus.check(&with(corpus.text(0))).ok(), Some(0));
         assert!(corpus.check(&with(corpus.text(1))).is_err());
     }

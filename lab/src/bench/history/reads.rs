@@ -9,7 +9,7 @@ use super::asker::Asker;
 use super::corpus::{Corpus, QUIET_EVERY, ROOMS, ranks_of, room_of, sender_in};
 use super::report::Report;
 use crate::bench::watch::{Halt, Watch};
-use roundtable::domain::content::{HistoryPage, SearchPage};
+use roundtable::protocol::content::{HistoryPage, SearchPage};
 
 /// The messages in a page of history.
 const PAGE: usize = 50;

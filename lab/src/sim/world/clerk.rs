@@ -10,9 +10,10 @@ use super::super::Options;
 use super::super::agenda::{Host, MS, Micros, SECOND};
 use super::super::plan::stream;
 use super::{Stage, World};
-use roundtable::domain::content::{AccountContent, NewLogin, NewToken, Role};
+use roundtable::domain::Token;
 use roundtable::domain::ids::Name;
-use roundtable::domain::{MessageType, Token};
+use roundtable::protocol::RecordType;
+use roundtable::protocol::content::{AccountContent, NewLogin, NewToken, Role};
 use roundtable::server::Design;
 
 /// The state of the operator.
@@ -98,7 +99,7 @@ impl World {
         let is_requested = engine.is_some_and(|engine| {
             let unapplied = engine.storage.applied() + 1..=engine.log.last();
             let mut entries = unapplied.filter_map(|seq| engine.log.log().read(seq));
-            entries.any(|entry| entry.message_type == MessageType::Account)
+            entries.any(|entry| entry.record_type() == RecordType::Account)
         });
         if is_requested {
             return;

@@ -373,7 +373,11 @@ impl World {
         }
         for person in self.people.iter().filter(|person| !person.reads_only) {
             if let Some(chat) = person.session.outstanding().iter().next() {
-                return Some(format!("{} of {} is not acknowledged", chat.text, person.user));
+                return Some(format!(
+                    "{} of {} is not acknowledged",
+                    chat.text.source(),
+                    person.user
+                ));
             }
             if let Some(change) = person.changes.first() {
                 return Some(format!("{} has no answer", change.request.message_id));

@@ -181,7 +181,7 @@ impl World {
             }
             Awaited::Talking(texts) => users.find_map(|person| {
                 if let Some(chat) = person.session.outstanding().iter().next() {
-                    return Some(format!("{} is not acknowledged", chat.text));
+                    return Some(format!("{} is not acknowledged", chat.text.source()));
                 }
                 let is_shown = |text: &&String| {
                     let shows =

@@ -8,8 +8,8 @@ use super::super::links::{Packet, Read, conn_id, end_of};
 use super::super::person::Line;
 use super::super::plan::chance;
 use super::World;
-use roundtable::domain::{Frame, Message};
 use roundtable::network::{Batch, ConnId};
+use roundtable::protocol::{Envelope, Frame};
 use roundtable::server::Flow;
 use roundtable::trace::event::Kind;
 
@@ -393,7 +393,7 @@ impl World {
     }
 
     pub(super) fn datagram(&mut self, host: Host, from: Host, frame: &Frame) {
-        let Ok(msg) = Message::decode(frame) else { return };
+        let Ok(msg) = Envelope::decode(frame) else { return };
         self.tell_frame(from, "~>", host, frame);
         let from = Self::socket_address(from);
         self.step(host, |node, step| node.handle_udp_message(&msg, from, step));

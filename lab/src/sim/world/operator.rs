@@ -10,7 +10,7 @@ use super::super::Options;
 use super::super::agenda::{Host, MS, Micros, SECOND};
 use super::super::plan::stream;
 use super::{Stage, World};
-use roundtable::domain::content::{MemberContent, MemberList, MemberRole};
+use roundtable::protocol::content::{MemberContent, MemberList, MemberRole};
 use roundtable::server::Design;
 use roundtable::server::ServerState;
 

@@ -11,8 +11,9 @@ use super::{Stage, World, instant};
 use roundtable::client::ClientEvent as Told;
 use roundtable::client::keeper::{LASTED, TICK_INTERVAL, WELCOME_TIMEOUT};
 use roundtable::client::session::{Effects, Next, Question, Session};
-use roundtable::domain::content::JoinRoom;
-use roundtable::domain::{Frame, Message, MessageType, NodeId};
+use roundtable::domain::NodeId;
+use roundtable::protocol::content::JoinRoom;
+use roundtable::protocol::{Envelope, Frame, Message};
 
 pub(super) mod clubs;
 pub(super) mod drafts;
@@ -27,11 +28,12 @@ impl World {
     fn session(&mut self, host: Host, body: impl FnOnce(&mut Session) -> Effects) {
         let person = self.person(host);
         let was_online = person.session.is_online();
-        let mut step = body(&mut person.session);
+        let step = body(&mut person.session);
+        let mut send: Vec<Envelope> = step.send.iter().map(Message::to_envelope).collect();
         if !was_online && person.session.is_online() {
-            self.may_resume(host, &mut step.send);
+            self.may_resume(host, &mut send);
         }
-        self.send_all(host, step.send);
+        self.send_all(host, send);
         self.told(host, step.events);
         let now = self.agenda.now();
         let person = self.person(host);
@@ -50,20 +52,20 @@ impl World {
         }
     }
 
-    fn send_all(&mut self, host: Host, messages: Vec<Message>) {
+    fn send_all(&mut self, host: Host, messages: Vec<Envelope>) {
         let Some(conn) = self.person(host).conn() else { return };
         for msg in messages {
             if self.holds_back(host, &msg) {
                 continue;
             }
-            match msg.message_type {
-                MessageType::JoinRoom => self.asks_to_join(host, &msg),
-                MessageType::History => self.asks_for_history(host),
+            match msg.type_name() {
+                "JOIN_ROOM" => self.asks_to_join(host, &msg),
+                "HISTORY" => self.asks_for_history(host),
                 _ => {}
             }
             let msg = self.sends_for_drafts(host, msg);
             let frame = msg.to_frame();
-            if msg.message_type == MessageType::Chat && self.repeats(host) {
+            if msg.type_name() == "CHAT" && self.repeats(host) {
                 self.count("message repeated");
                 self.push(conn, 0, Packet::Frame(frame.clone()));
             }
@@ -84,7 +86,8 @@ impl World {
             match event {
                 _ if self.told_of_drafts(host, &event) => {}
                 Told::Delivered(shown) => {
-                    let (room, text, sender) = (shown.room, shown.text, shown.sender);
+                    let (room, text, sender) =
+                        (shown.room, shown.text.source().into(), shown.sender);
                     self.record(host, Act::Shown { room, text, sender });
                 }
                 Told::Acked { message_id } => {
@@ -156,7 +159,7 @@ impl World {
     }
 
     /// Records that the session sends JOIN_ROOM.
-    fn asks_to_join(&mut self, host: Host, msg: &Message) {
+    fn asks_to_join(&mut self, host: Host, msg: &Envelope) {
         let Ok(join) = msg.content.parse::<JoinRoom>() else { return };
         let history = join.history.filter(|_| join.after.is_none());
         self.record(host, Act::Asked { room: msg.room_id.clone(), history });
@@ -309,7 +312,7 @@ impl World {
         if self.person(host).conn() != Some(conn) {
             return;
         }
-        let Ok(msg) = Message::decode(frame) else {
+        let Ok(msg) = Envelope::decode(frame) else {
             let detail = format!("a client cannot read {}", String::from_utf8_lossy(frame));
             self.violate("wire", detail, &[]);
             return;
@@ -319,16 +322,16 @@ impl World {
         }
         self.receives_as_member(&msg);
         let (room, text) = (msg.room_id.clone(), msg.content.text().to_string());
-        if let Some(place) = msg.seq.filter(|_| msg.message_type == MessageType::Chat) {
+        if let Some(place) = msg.seq.filter(|_| msg.type_name() == "CHAT") {
             self.history.places.insert(text.clone(), place);
         }
-        if msg.message_type == MessageType::Chat && self.person(host).rooms.contains_key(&room) {
+        if msg.type_name() == "CHAT" && self.person(host).rooms.contains_key(&room) {
             self.record(host, Act::Got { room, text });
             self.breaks_in_the_middle(host, conn);
         }
         self.receives_for_drafts(host, &msg);
         let now = instant(self.agenda.now());
-        self.session(host, |session| session.on_message(&msg, now));
+        self.session(host, |session| session.on_message(msg, now));
     }
 
     /// Handles a lost connection.
@@ -454,7 +457,7 @@ impl World {
         self.session(host, |session| session.say(&text, room, now).1);
         // The message's id is known only now. The acknowledgement cannot come before the next event.
         let person = self.person(host);
-        let id = person.session.outstanding().iter().find(|chat| chat.text == text);
+        let id = person.session.outstanding().iter().find(|chat| chat.text.source() == text);
         if let Some(id) = id.map(|chat| chat.message_id.clone()) {
             person.texts.insert(id, (text.clone(), written));
         }

@@ -9,7 +9,7 @@ mod workers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use roundtable::domain::content::{MemberContent, MemberRole};
+use roundtable::protocol::content::{MemberContent, MemberRole};
 use roundtable::server::Design;
 use roundtable::server::settings::{Admission, Retain, UNCOMMITTED_BYTES_MAX};
 use serde_json::Value;

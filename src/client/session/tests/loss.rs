@@ -19,7 +19,7 @@ fn a_silent_server_is_asked_and_then_given_up() {
     let mut play = Play::in_lobby();
     play.say("are you there?");
     let probe = tick_until_news(&mut play).send.remove(0);
-    assert_eq!(probe.kind(), Kind::Heartbeat);
+    assert_eq!(probe.type_name(), "HEARTBEAT");
     assert_eq!(play.receive(&ack(&probe.message_id)), Effects::default());
     assert_eq!(tick_until_news(&mut play).send.len(), 1, "it is there, and silent again");
     let lost = tick_until_news(&mut play);
@@ -52,7 +52,10 @@ fn a_quick_move_is_told_in_one_event() {
     play.lose();
     assert_eq!(back(&mut play, "b:1"), moved("lost a:1 (cable cut)"));
     let mut play = Play::in_lobby();
-    assert_eq!(play.receive(&RequestError::ServerStopping.to_message("n1")).events, []);
+    assert_eq!(
+        play.receive(&Refusal::server_stopping().to_message("n1", "").to_envelope()).events,
+        []
+    );
     // Lost again before it has joined its room: one event covers both losses.
     play.online("b:1");
     play.lose();
@@ -77,7 +80,7 @@ fn a_loss_that_lasts_is_told_once_and_so_is_its_end() {
 
 #[test]
 fn a_change_of_a_room_is_not_kept_for_the_next_connection() {
-    let topic = crate::domain::content::TopicChange { text: "old".into() };
+    let topic = crate::protocol::content::TopicChange { text: "old".into() };
     let change = Question::Change("lobby".into(), crate::client::Change::Topic(topic));
     let mut play = Play::in_lobby();
     assert_eq!(play.session.put_question(change.clone()).send.len(), 1);

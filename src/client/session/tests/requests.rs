@@ -2,42 +2,49 @@
 
 use super::*;
 use crate::client::answer::Answer;
-use crate::domain::content::Accepts;
+use crate::protocol::content::Wishes;
+use crate::protocol::content::controls::Revision;
+use crate::protocol::{Event, OptIn};
 
-fn edit() -> Message {
-    Message::of(Kind::Edit, "").in_room("lobby")
+fn edit() -> Message<Request> {
+    let edit = Revision {
+        index: 5,
+        text: "hi".into(),
+        panel: None,
+        remove_preview: false,
+        link_preview: None,
+    };
+    Request::Edit(edit).in_room("lobby")
 }
 
 #[test]
 fn a_request_is_repeated_under_its_id_once_its_room_is_joined_again() {
     let mut play = Play::in_lobby();
-    play.session.accept(&[Kind::Update]);
+    play.session.accept(&[OptIn::Update]);
     let sent = play.session.send_request(edit()).1.send.remove(0);
     assert_eq!(fate(&play.refuse(&sent.message_id, "NOT_READY", true)), "move");
     let [join] = &play.online("b:1").send[..] else { panic!("only the join is due") };
     assert_eq!(play.ack_join(join, 0).send, std::slice::from_ref(&sent));
-    let answer = ack(&sent.message_id);
-    let done = Answer::Done(Kind::Edit, Ok(()));
-    let told = ClientEvent::Answer(done.into(), (sent, Ok(answer.clone())).into());
-    assert_eq!(play.receive(&answer).events, [told]);
+    let told = ClientEvent::Answer(Answer::Done(Ok(())).into());
+    assert_eq!(play.receive(&ack(&sent.message_id)).events, [told]);
     assert_eq!(play.session.unanswered().count(), 0);
 }
 
 #[test]
 fn only_a_client_that_asks_gets_notices_and_it_resumes_after_them() {
-    for notices in [vec![], vec![Kind::Update]] {
+    for notices in [vec![], vec![OptIn::Update]] {
         let mut play = Play::in_lobby();
         if !notices.is_empty() {
             play.session.accept(&notices);
         }
-        let mut update = Message::of(Kind::Update, "bob").in_room("lobby");
+        let mut update = Message::new("bob", Event::Update(Box::default())).in_room("lobby");
         update.position = Some(Position::Sequence(9));
         let told = notices.iter().map(|_| ClientEvent::of_notice(update.clone(), "alice"));
-        assert_eq!(play.receive(&update), Effects::tell(told));
+        assert_eq!(play.receive(&update.to_envelope()), Effects::tell(told));
         play.lose();
         let hello = play.session.on_connected("b:1", play.now).send.remove(0);
-        assert_eq!(hello.content.parse::<Accepts>().unwrap().accepts.len(), notices.len());
-        let join: JoinRoom = play.online("b:1").send[0].content.parse().unwrap();
+        assert_eq!(parsed::<Wishes>(&hello).accepts, notices);
+        let join = content(&play.online("b:1").send[0]);
         assert_eq!(join.after, update.position);
     }
 }

@@ -1,7 +1,7 @@
 //! Searches and their answers.
 
 use super::*;
-use crate::domain::content::{SearchPage, SearchRequest};
+use crate::protocol::content::{SearchPage, SearchRequest};
 
 fn query(text: &str) -> SearchRequest {
     SearchRequest { query: text.into(), ..SearchRequest::default() }
@@ -15,8 +15,8 @@ fn found(step: &Effects) -> Found {
     }
 }
 
-fn page_for(request: &Message) -> Message {
-    let answer = Message::of(Kind::History, "n1").with_id(&request.message_id);
+fn page_for(request: &Message<Request>) -> Envelope {
+    let answer = Envelope::typed("SEARCH", "n1").with_id(&request.message_id);
     answer.with_content(&SearchPage::default())
 }
 
@@ -24,7 +24,7 @@ fn page_for(request: &Message) -> Message {
 fn a_search_is_repeated_until_a_server_answers() {
     let mut play = Play::new();
     assert_eq!(play.session.search(query("tea")).send, []);
-    assert!(play.online("a:1").send[0].kind() == Kind::Search);
+    assert!(play.online("a:1").send[0].type_name() == "SEARCH");
     play.lose();
     let second = play.online("b:1").send.remove(0);
     let step = play.refuse(&second.message_id, "NOT_READY", true);
@@ -41,5 +41,5 @@ fn only_the_latest_search_gets_its_answer_or_its_error() {
     let [old, new] = ["tea", "milk"].map(|text| play.session.search(query(text)).send.remove(0));
     assert_eq!(play.receive(&page_for(&old)), Effects::default());
     let found = found(&play.refuse(&new.message_id, "UNKNOWN_TYPE", false));
-    assert_eq!((found.asked, &*found.page.unwrap_err().code), (query("milk"), "UNKNOWN_TYPE"));
+    assert_eq!((found.asked, found.page.unwrap_err().code), (query("milk"), Code::UnknownType));
 }

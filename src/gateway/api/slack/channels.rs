@@ -8,14 +8,14 @@ use super::Method;
 use super::failure::{Failure, Outcome};
 use super::ids::Ids;
 use super::mrkdwn::escaped;
-use crate::domain::content::membership::{Listing, RoomChange};
-use crate::domain::content::{ListedRoom, RoomList, Topic, TopicChange};
 use crate::domain::ids::{conversation, partner, partners};
 use crate::domain::letters::is_letter;
-use crate::domain::{Cause, Kind, Message};
 use crate::gateway::api::ApiError;
-use crate::gateway::api::bot::content_of;
+use crate::gateway::api::rooms::account_name;
 use crate::gateway::slack_text::with_names;
+use crate::protocol::content::membership::{Listing, RoomChange};
+use crate::protocol::content::{Create, ListedRoom, RoomList, StatusRequest, Topic, TopicChange};
+use crate::protocol::{Cause, Request};
 
 /// The most partners of a conversation. With the bot, a group has 50 members.
 const PARTNERS_MAX: usize = 49;
@@ -124,7 +124,7 @@ fn describe(method: &mut Method, room: &str) -> Outcome<Value> {
 
 pub(super) fn set_topic(method: &mut Method) -> Outcome<Value> {
     let (room, text) = (method.channel()?.room_id, method.message("topic", false)?.text);
-    let request = Message::of(Kind::Topic, "").in_room(&room).with_content(&TopicChange { text });
+    let request = Request::Topic(TopicChange { text }).in_room(&room);
     // Only a session that is in the room may set its topic.
     method.bot.inside(&room, |bot| bot.ask(request))?;
     info(method)
@@ -137,7 +137,7 @@ pub(super) fn create(method: &mut Method) -> Outcome<Value> {
     let change = RoomChange { title: Some(title), private, ..RoomChange::default() };
     // This server chooses the id, so it must know the rooms that were just made at another one.
     method.bot.catch_up()?;
-    let made = method.bot.ask(Message::of(Kind::Room, "").with_content(&change));
+    let made = method.bot.ask(Request::Room(change));
     let room = method.bot.outline(&made.map_err(failure_of_title)?.room_id)?;
     Ok(json!({ "channel": view(&method.ids, &room, &Topic::default()) }))
 }
@@ -188,7 +188,7 @@ pub(super) fn rename(method: &mut Method) -> Outcome<Value> {
     check_name(&title)?;
     let room = to_change(method, "is_archived")?.room_id;
     let change = RoomChange { title: Some(title), ..RoomChange::default() };
-    let request = Message::of(Kind::Room, "").in_room(&room).with_content(&change);
+    let request = Request::Room(change).in_room(&room);
     method.bot.ask(request).map_err(|error| match error.code() {
         "NOT_ALLOWED" if error.cause() != Cause::RoomExists => {
             Failure::new("not_authorized", error.reason())
@@ -204,7 +204,7 @@ pub(super) fn archive(method: &mut Method) -> Outcome<Value> {
         return Err(Failure::new("cant_archive_general", "each new account joins this room"));
     }
     let change = RoomChange { archived: Some(true), ..RoomChange::default() };
-    method.bot.ask(Message::of(Kind::Room, "").in_room(room.room_id).with_content(&change))?;
+    method.bot.ask(Request::Room(change).in_room(room.room_id))?;
     Ok(json!({}))
 }
 
@@ -242,12 +242,14 @@ fn page(method: &mut Method, are_wanted: impl Fn(&str) -> bool) -> Outcome<Value
     let mut rooms = BTreeMap::new();
     // The directory has no conversations, and the account's own list has only its rooms.
     let has_conversations = types.iter().any(|wanted| wanted.ends_with("im"));
-    for kind in [Kind::Directory].into_iter().chain(has_conversations.then_some(Kind::Rooms)) {
+    for is_own_list in [false].into_iter().chain(has_conversations.then_some(true)) {
         let (mut after, mut count) = (Some(method.args.text("cursor").unwrap_or_default()), 0);
         while let Some(name) = after.filter(|_| count <= limit) {
-            let asked = Listing { after: name, ..Listing::default() };
-            let page: RoomList =
-                content_of(&method.bot.ask(Message::of(kind, "").with_content(&asked))?)?;
+            let page: RoomList = method.bot.fetch(if is_own_list {
+                Request::Rooms(StatusRequest { after: Some(name).filter(|name| !name.is_empty()) })
+            } else {
+                Request::Directory(Listing { after: name, ..Listing::default() })
+            })?;
             for room in page.rooms.into_iter().filter(is_wanted) {
                 rooms.insert(room.room_id.clone(), room);
                 count += 1;
@@ -274,10 +276,8 @@ pub(super) fn open(method: &mut Method) -> Outcome<Value> {
         [] => return Err(Failure::new("users_list_not_supplied", "the argument users is missing")),
         [other] => conversation(&method.ids.own, other),
         _ => {
-            method
-                .bot
-                .ask(Message::of(Kind::Create, "").with_content(&json!({ "members": names })))?
-                .room_id
+            let members = names.iter().map(|name| account_name(name)).collect::<Result<_, _>>()?;
+            method.bot.ask(Request::Create(Create { members }))?.room_id
         }
     };
     Ok(json!({ "channel": view(&method.ids, &method.bot.outline(&room)?, &Topic::default()) }))

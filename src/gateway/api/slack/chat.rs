@@ -6,17 +6,18 @@ use super::Method;
 use super::arguments::object;
 use super::failure::{Failure, Outcome};
 use super::ids::{moment_of, ts};
-use crate::domain::content::bots::{Invocation, Moment, Trigger};
-use crate::domain::content::controls::{Revision, with_panel};
-use crate::domain::content::{React, Update};
+use crate::domain::Index;
 use crate::domain::emoji::as_reaction;
 use crate::domain::ids::partners;
-use crate::domain::{Cause, Index, Kind, Message};
 use crate::gateway::api::bot::{Bot, new_id};
 use crate::gateway::api::commands::Reply;
 use crate::gateway::api::messages::content;
 use crate::gateway::slack_text::bot_message::BotMessage;
 use crate::gateway::slack_text::emoji;
+use crate::protocol::content::bots::{Invocation, Moment, Trigger};
+use crate::protocol::content::controls::Revision;
+use crate::protocol::content::{React, Update};
+use crate::protocol::{Cause, Message, Request};
 
 impl Method<'_, '_> {
     /// The message in the arguments, whose text is in `field`. Only a message that `is_stored` can have controls.
@@ -68,7 +69,7 @@ impl Method<'_, '_> {
         let root =
             has_thread.then(|| self.locate(room, "thread_ts", "thread_not_found")).transpose()?;
         let thread = root.map(|root| (root, self.args.flag("reply_broadcast") == Some(true)));
-        let said = with_panel(&content(&message.text, thread, files), message.panel.as_deref());
+        let said = content(&message.text, thread, files).with_panel(message.panel.as_deref());
         let id = || new_id() + &message.end_of_id();
         self.bot.post_with(room, &said, id).map_err(|error| {
             // As at Slack, a private room is unknown to an outsider.
@@ -179,13 +180,8 @@ pub(super) fn replace(
             "only the sender of a message can edit it",
         ));
     }
-    let request = Message::of(Kind::Edit, "").in_room(room).with_content(&Revision {
-        index,
-        text,
-        panel,
-        remove_preview: false,
-        link_preview: None,
-    });
+    let request =
+        Request::Edit(Revision { index, text, panel, ..Revision::default() }).in_room(room);
     method.bot.ask(request).map_err(Failure::naming("INVALID_FIELD", "msg_too_long"))?;
     Ok(())
 }
@@ -244,8 +240,7 @@ pub(super) fn react(method: &mut Method, remove: bool) -> Outcome<Value> {
             "nothing has changed",
         ));
     }
-    let request =
-        Message::of(Kind::React, "").in_room(room).with_content(&React { index, emoji, remove });
+    let request = Request::React(React { index, emoji, remove }).in_room(room);
     method.bot.ask(request).map_err(|error| {
         if error.cause() == Cause::UnknownEmoji { unknown() } else { error.into() }
     })?;

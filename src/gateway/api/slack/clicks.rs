@@ -4,13 +4,14 @@ use serde_json::{Value, json};
 
 use super::failure::Outcome;
 use super::ids::{Ids, TEAM, id_of, ts};
-use crate::domain::content::bots::{EventPage, EventsRequest, Happening, Invocation, Moment};
-use crate::domain::content::controls::Control;
+use crate::domain::Index;
 use crate::domain::ids::partners;
-use crate::domain::{Index, Kind, Message};
-use crate::gateway::api::bot::content_of;
+use crate::gateway::api::bot::{content_of, latest};
 use crate::gateway::api::feed::Feed;
 use crate::gateway::slack_text::{own_label, with_names};
+use crate::protocol::Request;
+use crate::protocol::content::bots::{EventPage, EventsRequest, Happening, Invocation, Moment};
+use crate::protocol::content::controls::Control;
 
 fn plain(label: &str) -> Value {
     json!({ "type": "plain_text", "text": with_names(label), "emoji": true })
@@ -60,15 +61,14 @@ impl Ids<'_> {
     ) -> Outcome<Option<Value>> {
         let (Invocation { user, room_id, .. }, after) = (used, index.saturating_sub(1));
         // This server may lag behind the person's.
-        feed.ask(Message::of(Kind::Heartbeat, "").with_content(&json!({ "latest": true })))?;
+        feed.ask(latest())?;
         let is_direct = partners(room_id).is_some();
         let asked = EventsRequest {
             after: is_direct.then_some(after),
             rooms: Some([(room_id.into(), after)].into()),
             joins: false,
         };
-        let page: EventPage =
-            content_of(&feed.ask(Message::of(Kind::Events, "").with_content(&asked))?)?;
+        let page: EventPage = content_of(feed.ask(Request::Events(asked))?)?;
         let found = page.events.iter().find(|event| event.index == index);
         let Some(Happening::Posted(msg, details)) = found.map(|event| &event.what) else {
             return Ok(None);

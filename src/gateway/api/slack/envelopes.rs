@@ -6,10 +6,10 @@ use serde_json::{Value, json};
 
 use super::ids::{Ids, TEAM, id_of, ts};
 use super::mrkdwn::escaped;
-use crate::domain::content::Cause;
-use crate::domain::content::bots::{Event, Happening, Invocation, Moment, RoomKind};
 use crate::domain::ids::partners;
 use crate::gateway::slack_text::{slack_name, with_names};
+use crate::protocol::content::Cause;
+use crate::protocol::content::bots::{Event, Happening, Invocation, Moment, RoomKind};
 
 /// The envelopes for one entry of a room's history.
 #[derive(Default)]

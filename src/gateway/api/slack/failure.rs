@@ -2,9 +2,9 @@
 
 use serde_json::json;
 
-use crate::domain::Cause;
 use crate::gateway::api::{ApiError, json};
 use crate::gateway::web::response::Response;
+use crate::protocol::Cause;
 
 pub(super) type Outcome<T> = Result<T, Failure>;
 

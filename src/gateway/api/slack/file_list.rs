@@ -6,12 +6,11 @@ use super::Method;
 use super::failure::{Failure, Outcome};
 use super::file_view::types_of;
 use super::ids::moment_of;
-use crate::domain::content::bots::Moment;
-use crate::domain::content::{SearchPage, SearchRequest, SharedFile};
 use crate::domain::ids::partner;
-use crate::domain::{Kind, Message};
-use crate::gateway::api::bot::content_of;
 use crate::gateway::api::call::number_of;
+use crate::protocol::content::bots::Moment;
+use crate::protocol::content::{SearchPage, SearchRequest, SharedFile};
+use crate::protocol::{Message, Request};
 
 /// The most messages that one request looks at.
 const MESSAGES_MAX: usize = 10_000;
@@ -74,8 +73,7 @@ pub(super) fn list(method: &mut Method) -> Outcome<Value> {
     let mut asked = SearchRequest { query, ..SearchRequest::default() };
     let (mut files, mut total, mut seen) = (Vec::new(), 0, 0);
     loop {
-        let found: SearchPage =
-            content_of(&method.bot.ask(Message::of(Kind::Search, "").with_content(&asked))?)?;
+        let found: SearchPage = method.bot.fetch(Request::Search(asked.clone()))?;
         for msg in &found.messages {
             let details = method.details_of(msg);
             for file in details.files.iter().filter(|file| filter.admits(file, msg)) {

@@ -4,9 +4,9 @@ use serde_json::{Value, json};
 
 use super::channels::name_of;
 use super::ids::{Ids, TEAM, ts};
-use crate::domain::Message;
-use crate::domain::content::{SharedFile, Update};
 use crate::domain::ids::partners;
+use crate::protocol::Message;
+use crate::protocol::content::{SharedFile, Update};
 
 /// The server recognises these by their bytes, so a name alone does not make a file one of them.
 const RECOGNISED: [&str; 4] = ["image/png", "image/jpeg", "image/gif", "image/webp"];

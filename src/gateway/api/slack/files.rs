@@ -7,11 +7,9 @@ use serde_json::{Value, json};
 use super::exactly::Exactly;
 use super::failure::{Failure, Outcome};
 use super::{Method, channels, chat};
-use crate::domain::content::{FileNumber, FilePath, SharedFile, Update, Upload};
+use crate::domain::Index;
 use crate::domain::ids::conversation;
-use crate::domain::{ChatText, Index, Kind, Message};
 use crate::gateway::api::Answer;
-use crate::gateway::api::bot::content_of;
 use crate::gateway::api::call::{Call, number_of};
 use crate::gateway::api::files::refused;
 use crate::gateway::api::form::Form;
@@ -20,6 +18,8 @@ use crate::gateway::slack_text::{Imported, of_webhook};
 use crate::gateway::web::request::Length;
 use crate::gateway::web::response::Response;
 use crate::gateway::web::transfer::Refused;
+use crate::protocol::content::{FileNumber, FilePath, SharedFile, Update, Upload};
+use crate::protocol::{Message, Request};
 use crate::storage::location::Location;
 
 /// The most files of a message.
@@ -30,14 +30,13 @@ const CHANNELS_MAX: usize = 10;
 pub(super) fn reserve(method: &mut Method) -> Outcome<Value> {
     let (name, size) =
         (method.args.required("filename")?, number_of("length", &method.args.required("length")?)?);
-    let request =
-        Message::of(Kind::Upload, "").with_content(&Upload { name, size, ..Upload::default() });
+    let request = Request::Upload(Upload { name, size, ..Upload::default() });
     // Waiting does not make a file smaller.
-    let answer = method
+    let FilePath { file, path } = method
         .bot
-        .ask(request)
+        .fetch(request)
         .map_err(Failure::naming("LIMIT_REACHED", "file_upload_size_restricted"))?;
-    let FilePath { file, path } = content_of(&answer)?;
+
     Ok(
         json!({ "file_id": format!("F{file:08}"), "upload_url": format!("{}/api/slack/upload{path}", method.ids.base) }),
     )
@@ -130,13 +129,11 @@ impl Method<'_, '_> {
 
     /// A new upload with the bytes of `shared`, for one more message.
     fn copy_of(&mut self, shared: &SharedFile) -> Outcome<Index> {
-        let download =
-            Message::of(Kind::Download, "").with_content(&FileNumber { file: shared.file });
-        let from: FilePath = content_of(&self.bot.ask(download)?)?;
+        let download = Request::Download(FileNumber { file: shared.file });
+        let from: FilePath = self.bot.fetch(download)?;
         // A preview belongs to the original.
         let upload = Upload { preview: None, ..shared.upload.clone() };
-        let to: FilePath =
-            content_of(&self.bot.ask(Message::of(Kind::Upload, "").with_content(&upload))?)?;
+        let to: FilePath = self.bot.fetch(Request::Upload(upload))?;
         let files = self.bot.client.server.files();
         let mut original = files.download(&from.path).map_err(refused)?;
         files
@@ -166,7 +163,7 @@ pub(super) fn delete(method: &mut Method) -> Outcome<Value> {
     if details.files.len() > 1 {
         return Err(refusal("its message has other files; chat.delete deletes them all"));
     }
-    let text = ChatText::parse(msg.content.text()).text;
+    let text = msg.post().text();
     // A message without a comment shows the name of its file.
     let is_name =
         |file: &SharedFile| [&*file.upload.name, &*as_text(&file.upload.name)].contains(&text);

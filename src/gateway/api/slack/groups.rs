@@ -5,14 +5,13 @@ use serde_json::{Value, json};
 use super::Method;
 use super::failure::{Failure, Outcome};
 use super::ids::{TEAM, id_of, name_in};
-use crate::domain::content::home::{HomeAnswer, HomeRequest};
-use crate::domain::{Kind, Message};
-use crate::gateway::api::bot::content_of;
+use crate::protocol::Request;
+use crate::protocol::content::home::{HomeAnswer, HomeRequest};
 
 fn home(method: &mut Method) -> Outcome<HomeAnswer> {
     method.bot.catch_up()?;
-    let request = Message::of(Kind::Home, "").with_content(&HomeRequest::default());
-    Ok(content_of(&method.bot.ask(request)?)?)
+    let request = Request::Home(HomeRequest::default());
+    Ok(method.bot.fetch(request)?)
 }
 
 pub(super) fn members(method: &mut Method) -> Outcome<Value> {

@@ -5,12 +5,13 @@ use serde_json::{Value, json};
 use super::Method;
 use super::failure::{Failure, Outcome};
 use super::ids::moment_of;
+use crate::domain::Index;
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::bots::{Located, Moment, MomentRequest};
-use crate::domain::content::{HistoryPage, HistoryRequest, ThreadRequest, Update};
-use crate::domain::{Index, Kind, Message};
-use crate::gateway::api::bot::content_of;
 use crate::gateway::period::first_index_since;
+use crate::protocol::content::bots::{Located, Moment, MomentRequest};
+use crate::protocol::content::resolve::ResolveRequest;
+use crate::protocol::content::{HistoryPage, HistoryRequest, ThreadRequest, Update};
+use crate::protocol::{Message, Request};
 
 /// How many pages of the server one request reads. A room may have long runs of replies, which a history leaves out.
 const PAGES_MAX: usize = 20;
@@ -53,9 +54,9 @@ impl Method<'_, '_> {
         let moment =
             moment.ok_or_else(|| Failure::new(missing, format!("{field} is no timestamp")))?;
         let request =
-            Message::of(Kind::Resolve, "").in_room(room).with_content(&MomentRequest { moment });
-        match self.bot.ask(request) {
-            Ok(answer) => Ok(content_of::<Located>(&answer)?.index),
+            Request::Resolve(ResolveRequest::Moment(MomentRequest { moment })).in_room(room);
+        match self.bot.fetch(request) {
+            Ok(Located { index }) => Ok(index),
             Err(error) if error.code() == "NOT_FOUND" => {
                 self.bot.outline(room)?;
                 Err(Failure::new(missing, "the channel has no message with this timestamp"))
@@ -150,10 +151,8 @@ pub(super) fn of_thread(method: &mut Method) -> Outcome<Value> {
     };
     let (mut messages, mut bytes) = (Vec::new(), 0);
     loop {
-        let page =
-            method.bot.ask(Message::of(Kind::Thread, "").in_room(&room).with_content(&asked));
-        let page: HistoryPage =
-            content_of(&page.map_err(Failure::naming("NOT_FOUND", "thread_not_found"))?)?;
+        let page = method.bot.fetch(Request::Thread(asked).in_room(&room));
+        let page: HistoryPage = page.map_err(Failure::naming("NOT_FOUND", "thread_not_found"))?;
         for msg in &page.messages {
             let details = method.details_of(msg);
             if details.thread.is_none() || period.contains(moment_in(&details)) {

@@ -5,12 +5,12 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::domain::content::bots::Moment;
 use crate::domain::ids::{Named, partner};
 use crate::gateway::api::Server;
 use crate::gateway::api::slack_ids::{destination_of, names_of};
 pub(super) use crate::gateway::api::slack_ids::{id_of, name_in};
 use crate::gateway::slack_text::{Imported, SlackId};
+use crate::protocol::content::bots::Moment;
 
 pub(super) const TEAM: &str = "TROUNDTABLE";
 /// The most ids that a socket remembers.

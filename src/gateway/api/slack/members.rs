@@ -4,10 +4,11 @@ use serde_json::{Value, json};
 
 use super::failure::{Failure, Outcome};
 use super::{Method, channels, users};
-use crate::domain::content::membership::RoomChange;
-use crate::domain::content::{Follow, Person};
 use crate::domain::ids::{LOBBY, partners};
-use crate::domain::{Kind, Message};
+use crate::gateway::api::rooms::invitation;
+use crate::protocol::Request;
+use crate::protocol::content::membership::RoomChange;
+use crate::protocol::content::{Follow, Person};
 
 pub(super) fn list(method: &mut Method) -> Outcome<Value> {
     let room = method.room("channel")?;
@@ -48,17 +49,14 @@ pub(super) fn invite(method: &mut Method) -> Outcome<Value> {
         return Err(Failure::new("already_in_channel", "nothing has changed"));
     }
     for person in people {
-        let request = Message::of(Kind::Invite, "").in_room(&room.room_id);
-        let answer = method.bot.ask(request.with_content(&json!({ "user": person.name })));
+        let answer = method.bot.ask(invitation(&room.room_id, &person.name)?);
         answer.map_err(Failure::naming("NOT_A_MEMBER", "not_in_channel"))?;
     }
     channels::info(method)
 }
 
 pub(super) fn join(method: &mut Method) -> Outcome<Value> {
-    let follow = |room_id: &str| {
-        Message::of(Kind::Follow, "").in_room(room_id).with_content(&Follow::default())
-    };
+    let follow = |room_id: &str| Request::Follow(Follow::default()).in_room(room_id);
     let room = match method.channel() {
         Err(failure) if failure.word == "channel_not_found" && method.room("channel")? == LOBBY => {
             method.bot.inside(LOBBY, |bot| bot.ask(follow(LOBBY))).map_err(|_| failure)?;
@@ -83,6 +81,6 @@ pub(super) fn join(method: &mut Method) -> Outcome<Value> {
 pub(super) fn leave(method: &mut Method) -> Outcome<Value> {
     let room = method.channel()?;
     let change = RoomChange { leave: true, ..RoomChange::default() };
-    method.bot.ask(Message::of(Kind::Room, "").in_room(room.room_id).with_content(&change))?;
+    method.bot.ask(Request::Room(change).in_room(room.room_id))?;
     Ok(if room.followed { json!({}) } else { json!({ "not_in_channel": true }) })
 }

@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::ids::id_of;
-use crate::domain::content::bots::Context;
 use crate::domain::formatting::unformatted;
 use crate::domain::letters::is_letter;
 use crate::domain::markup::{Atom, AtomKind, Role, atoms_with, marks, masked};
 use crate::domain::mentions::{CHANNEL, HERE, TEXT_BYTES_MAX, exact};
 use crate::gateway::slack_text::with_names;
+use crate::protocol::content::bots::Context;
 
 /// The most different `#names` of a text that are looked up, and the most bytes of one.
 const ROOMS_MAX: usize = 20;

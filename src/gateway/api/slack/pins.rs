@@ -4,10 +4,9 @@ use serde_json::{Value, json};
 
 use super::Method;
 use super::failure::{Failure, Outcome};
-use crate::domain::content::home::Pin;
-use crate::domain::content::{HistoryPage, InboxRequest};
-use crate::domain::{Kind, Message};
-use crate::gateway::api::bot::content_of;
+use crate::protocol::Request;
+use crate::protocol::content::home::Pin;
+use crate::protocol::content::{HistoryPage, InboxRequest};
 
 pub(super) fn set(method: &mut Method, remove: bool) -> Outcome<Value> {
     method.bot.catch_up()?;
@@ -16,9 +15,7 @@ pub(super) fn set(method: &mut Method, remove: bool) -> Outcome<Value> {
         let word = if remove { "no_pin" } else { "already_pinned" };
         return Err(Failure::new(word, "nothing has changed"));
     }
-    method
-        .bot
-        .ask(Message::of(Kind::Pin, "").in_room(room).with_content(&Pin { index, remove }))?;
+    method.bot.ask(Request::Pin(Pin { index, remove }).in_room(room))?;
     Ok(json!({}))
 }
 
@@ -29,8 +26,8 @@ pub(super) fn list(method: &mut Method) -> Outcome<Value> {
     method.bot.outline(&room)?;
     let (mut items, mut asked) = (Vec::new(), InboxRequest { before: None });
     loop {
-        let request = Message::of(Kind::Marked, "").in_room(&room).with_content(&asked);
-        let page: HistoryPage = content_of(&method.bot.ask(request)?)?;
+        let request = Request::Marked(asked).in_room(&room);
+        let page: HistoryPage = method.bot.fetch(request)?;
         for msg in &page.messages {
             let details = method.details_of(msg);
             let mut message = method.ids.message(msg, &details);

@@ -9,10 +9,10 @@ use super::failure::{Failure, Outcome};
 use super::ids::Ids;
 use super::socket::redeem;
 use super::{Method, base_of, chat};
-use crate::domain::content::bots::{Invocation, Trigger};
 use crate::gateway::api::call::Call;
 use crate::gateway::api::commands::Reply;
 use crate::gateway::api::{Answer, json};
+use crate::protocol::content::bots::{Invocation, Trigger};
 
 /// Whether a reply is for the whole room.
 pub(super) fn is_public(args: &Arguments) -> bool {

@@ -19,10 +19,7 @@ use super::failure::{Failure, Outcome};
 use super::ids::{Ids, id_of};
 use super::unsettled::Unsettled;
 use super::{Method, responses, ticket};
-use crate::domain::content::bots::{
-    Delivered, Deliverer, DeliveryStatus, EventPage, EventsRequest, Invocation, RoomKind, Trigger,
-};
-use crate::domain::{Index, Kind, Message, Token};
+use crate::domain::{Index, Token};
 use crate::gateway::api::call::Call;
 use crate::gateway::api::commands::Reply;
 use crate::gateway::api::feed::{Command, Feed};
@@ -30,6 +27,10 @@ use crate::gateway::api::{Answer, ApiError};
 use crate::gateway::web::REQUEST_TIMEOUT;
 use crate::gateway::web::response::Response;
 use crate::network::web_socket::{self, Unwrapper};
+use crate::protocol::Request;
+use crate::protocol::content::bots::{
+    Delivered, Deliverer, DeliveryStatus, EventPage, EventsRequest, Invocation, RoomKind, Trigger,
+};
 
 /// The purpose of the ticket in a socket's address: this, and the chat's address in hexadecimal digits. The SDKs leave the port out of the
 /// Host of a WebSocket. The purpose in a `response_url` is the id of its command.
@@ -221,7 +222,7 @@ impl Socket<'_, '_> {
     }
 
     fn send_delivered(&mut self, index: Option<Index>) -> Outcome<()> {
-        self.feed.ask(Message::of(Kind::Delivered, "").with_content(&Delivered { index }))?;
+        self.feed.ask(Request::Delivered(Delivered { index }))?;
         Ok(())
     }
 
@@ -255,7 +256,7 @@ impl Socket<'_, '_> {
         };
         let is_standing_by = self.events.is_none();
         self.feed.read_every = if is_standing_by { STANDBY_READ_EVERY } else { READ_EVERY };
-        let Some(page) = self.feed.read(&asked)? else { return Ok(()) };
+        let Some(page) = self.feed.read(asked)? else { return Ok(()) };
         match (page.delivery, &self.events) {
             (Some(DeliveryStatus { by: Deliverer::ThisSession, .. }), Some(_)) => {
                 self.deliver(page);

@@ -5,18 +5,17 @@ use serde_json::{Value, json};
 use super::Method;
 use super::failure::{Failure, Outcome};
 use super::ids::{Ids, TEAM, id_of, name_in};
-use crate::domain::content::home::{HomeAnswer, HomeRequest};
-use crate::domain::content::membership::Listing;
-use crate::domain::content::{People, Person, Role};
-use crate::domain::{Kind, Message};
-use crate::gateway::api::bot::content_of;
+use crate::protocol::Request;
+use crate::protocol::content::home::{HomeAnswer, HomeRequest};
+use crate::protocol::content::membership::Listing;
+use crate::protocol::content::{People, Person, Role};
 
 /// The most ids in the argument `users`.
 const USERS_MAX: usize = 100;
 
 fn team_name(method: &mut Method) -> Outcome<String> {
-    let request = Message::of(Kind::Home, "").with_content(&HomeRequest::default());
-    let home: HomeAnswer = content_of(&method.bot.ask(request)?)?;
+    let request = Request::Home(HomeRequest::default());
+    let home: HomeAnswer = method.bot.fetch(request)?;
     Ok(if home.team.is_empty() { "Roundtable".into() } else { home.team })
 }
 
@@ -133,9 +132,7 @@ pub(super) fn page(
     method.bot.catch_up()?;
     while let Some(name) = after.filter(|_| people.len() <= limit) {
         let asked = Listing { after: name, ..Listing::default() };
-        let page: People = content_of(
-            &method.bot.ask(Message::of(Kind::Roster, "").in_room(room).with_content(&asked))?,
-        )?;
+        let page: People = method.bot.fetch(Request::Roster(asked).in_room(room))?;
         people.extend(page.people);
         after = page.next;
     }

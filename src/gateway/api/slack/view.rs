@@ -6,11 +6,11 @@ use super::arguments::{Arguments, object};
 use super::failure::{Failure, Outcome};
 use super::ids::{Ids, TEAM, id_of, ts};
 use super::mrkdwn::{escaped, of_markdown};
-use crate::domain::content::Update;
-use crate::domain::{ChatText, Message, TextKind};
 use crate::gateway::api::Seats;
 use crate::gateway::slack_text::bot_message::BotMessage;
 use crate::gateway::slack_text::{Imported, slack_name};
+use crate::protocol::content::Update;
+use crate::protocol::{Message, TextKind};
 
 /// The arguments of a message that have no effect here.
 const IGNORED: [&str; 4] = ["username", "icon_emoji", "icon_url", "metadata"];
@@ -22,10 +22,9 @@ impl Ids<'_> {
     }
 
     pub(super) fn message(&self, msg: &Message, details: &Update) -> Value {
-        let (said, context) =
-            (ChatText::parse(msg.content.text()), details.context.clone().unwrap_or_default());
+        let (said, context) = (msg.post(), details.context.clone().unwrap_or_default());
         let user = self.user(&msg.sender_id);
-        let subtype = match said.kind {
+        let subtype = match said.kind() {
             TextKind::Action => Some("me_message"),
             TextKind::Topic => Some("channel_topic"),
             _ if !details.files.is_empty() => Some("file_share"),
@@ -48,7 +47,7 @@ impl Ids<'_> {
             "bot_id": context.is_bot.then(|| id_of('B', &msg.sender_id)),
             "app_id": context.is_bot.then(|| id_of('A', &msg.sender_id)),
             "team": TEAM,
-            "text": of_markdown(said.text, &context, |name| self.user(name), |typed| self.channel_named(typed)),
+            "text": of_markdown(said.text(), &context, |name| self.user(name), |typed| self.channel_named(typed)),
             "attachments": shared,
             "ts": ts(context.moment),
             "thread_ts": context.root.or(has_replies.then_some(context.moment)).map(ts),

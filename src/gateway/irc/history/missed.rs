@@ -7,10 +7,10 @@
 use std::collections::BTreeSet;
 
 use super::{Fault, Lines, Place, Range, without_events};
-use crate::domain::content::Position;
-use crate::domain::{ChatText, Content, Message, TextKind};
 use crate::gateway::irc::reply::time_text;
 use crate::gateway::irc::session::{Halt, Session};
+use crate::protocol::content::Position;
+use crate::protocol::{Message, Post, TextKind};
 
 /// The most missed messages of one target.
 const MISSED_MAX: usize = 200;
@@ -86,25 +86,26 @@ impl Session<'_> {
             // The client showed it when it sent it.
             return Lines::new();
         }
+        let said = without_events(msg.post());
         if self.capabilities.has("server-time") {
-            return self.names.stored_lines(&without_events(msg), self.capabilities);
+            return self.names.stored_lines(msg, &said, self.capabilities);
         }
-        let msg = without_events(msg);
-        let text = with_time(msg.content.text(), msg.timestamp.unwrap_or_default());
-        let msg = Message { content: Content::Text(text), ..msg.into_owned() };
-        self.names.stored_lines(&msg, self.capabilities)
+        self.names.stored_lines(
+            msg,
+            &with_time(&said, msg.timestamp.unwrap_or_default()),
+            self.capabilities,
+        )
     }
 }
 
-/// `text` with the time `ms` in front, in milliseconds since 1970.
-fn with_time(text: &str, ms: u64) -> String {
-    let said = ChatText::parse(text);
-    if said.kind == TextKind::Invite {
-        return text.into();
+/// `said` with the time `ms` in front, in milliseconds since 1970.
+fn with_time(said: &Post, ms: u64) -> Post {
+    if said.kind() == TextKind::Invite {
+        return said.clone();
     }
     let time = time_text(ms).replace('T', " ");
     let minutes = time.get(..16).unwrap_or_default();
-    ChatText { text: &format!("[{minutes} UTC] {}", said.text), ..said }.to_string()
+    said.with_text(&format!("[{minutes} UTC] {}", said.text()))
 }
 
 #[cfg(test)]
@@ -121,7 +122,7 @@ mod tests {
             ("\u{1}", "[1970-01-01 00:01 UTC] \u{1}"),
         ];
         for (text, expected) in table {
-            assert_eq!(with_time(text, 60_000), expected);
+            assert_eq!(with_time(&text.into(), 60_000).source(), expected);
         }
     }
 }

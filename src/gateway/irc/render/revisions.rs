@@ -9,46 +9,42 @@
 //! ```
 
 use super::{Names, channel, tagged};
-use crate::domain::content::{Cause, Update};
-use crate::domain::{ChatText, Index, Kind, Message, TextKind};
+use crate::domain::Index;
 use crate::gateway::irc::capabilities::Capabilities;
 use crate::gateway::irc::reply::Reply;
+use crate::protocol::content::{Cause, Update};
+use crate::protocol::{Draft, Event, Message, Post, TextKind};
 
 /// The most reactions to one message of a history that are told.
 const HISTORY_REACTIONS_MAX: usize = 20;
 
 impl Names {
-    pub(super) fn update(&self, msg: &Message, capabilities: Capabilities) -> Option<Vec<Reply>> {
-        let (index, update) = (msg.seq?, msg.content.parse::<Update>().ok()?);
-        let by = |user: String| Message::of(Kind::Chat, user).in_room(&msg.room_id);
-        let has_tags = capabilities.has("message-tags");
-        let (mut chat, mut replaced) = (by(msg.sender_id.clone()), None);
-        match update.cause? {
-            Cause::Edit => {
-                let text = update.text?;
-                let text =
-                    &format!("[edited] {}", ChatText::parse(&text).text.replace('\u{1}', ""));
-                let said = ChatText {
-                    tags: &format!("+draft/reply={index}"),
-                    kind: TextKind::Notice,
-                    text,
-                };
-                replaced = (!has_tags).then(|| self.quotes.before_edit(&msg.room_id, index));
-                (chat.content, chat.timestamp) =
-                    (said.to_string().as_str().into(), update.edited_ms);
-            }
+    pub(super) fn update(
+        &self,
+        msg: &Message<Event>,
+        update: &Update,
+        capabilities: Capabilities,
+    ) -> Option<Vec<Reply>> {
+        let (index, room, has_tags) = (msg.seq?, &msg.room_id, capabilities.has("message-tags"));
+        let from = |user: &str| Message::new(user, ()).in_room(room);
+        let reacted = |user: &str, emoji: &str, adds| {
+            let said = self.reaction((room, index), (emoji, adds), has_tags);
+            Some(self.chat(&from(user), &said, capabilities, false))
+        };
+        let edited = match update.cause.as_ref()? {
+            Cause::Edit => update.text.as_ref()?,
             Cause::Pin | Cause::Unpin => return None,
-            Cause::React { by: user, emoji } => {
-                chat = self.reaction(by(user), index, (&emoji, true), has_tags);
-            }
-            Cause::Unreact { by: user, emoji } => {
-                chat = self.reaction(by(user), index, (&emoji, false), has_tags);
-            }
-        }
-        let mut lines = self.chat(&chat, capabilities, false);
-        if let Some(edited_ms) = chat.timestamp {
+            Cause::React { by, emoji } => return reacted(by, emoji, true),
+            Cause::Unreact { by, emoji } => return reacted(by, emoji, false),
+        };
+        let text = format!("[edited] {}", edited.text().replace('\u{1}', ""));
+        let said = Draft::new(TextKind::Notice, &text).replying_to(index, false).post();
+        let chat = Message { timestamp: update.edited_ms, ..from(&msg.sender_id) };
+        let mut lines = self.chat(&chat, &said, capabilities, false);
+        if let Some(edited_ms) = update.edited_ms {
             self.further.name((index, edited_ms), &mut lines, capabilities);
         }
+        let replaced = (!has_tags).then(|| self.quotes.before_edit(room, index));
         lines.extend(
             replaced.map(|quote| self.remark(&chat, &format!("[replaces] {quote}"), capabilities)),
         );
@@ -56,62 +52,76 @@ impl Names {
     }
 
     /// The line that says what `msg` replies to, for a client without tags.
-    pub(super) fn replied_to(&self, msg: &Message, capabilities: Capabilities) -> Option<Reply> {
-        let said = ChatText::parse(msg.content.text());
-        let is_needed = !said.text.is_empty() && !capabilities.has("message-tags");
+    pub(super) fn replied_to<C>(
+        &self,
+        msg: &Message<C>,
+        said: &Post,
+        capabilities: Capabilities,
+    ) -> Option<Reply> {
+        let is_needed = !capabilities.has("message-tags");
         let quote = self.quotes.of(&msg.room_id, said.reply_to().filter(|_| is_needed)?);
         Some(self.remark(msg, &format!("[replies to] {quote}"), capabilities))
     }
 
     /// A notice in the name of the sender of `msg`. The `text` must fit into a line.
-    fn remark(&self, msg: &Message, text: &str, capabilities: Capabilities) -> Reply {
+    fn remark<C>(&self, msg: &Message<C>, text: &str, capabilities: Capabilities) -> Reply {
         let line = format!(":{} NOTICE {} :{text}", self.source(&msg.sender_id), channel(msg));
         tagged(line, msg, capabilities, false)
     }
 
-    /// `chat` with a content that adds `emoji` to the message at `index`, or removes it.
+    /// The post that adds `emoji` to the message at `index` of `room`, or removes it.
     fn reaction(
         &self,
-        chat: Message,
-        index: Index,
+        (room, index): (&str, Index),
         (emoji, adds): (&str, bool),
         as_tags: bool,
-    ) -> Message {
-        let content = if as_tags {
+    ) -> Post {
+        if as_tags {
             let name = if adds { "react" } else { "unreact" };
-            let tags = &format!("+draft/{name}={emoji};+draft/reply={index}");
-            ChatText { tags, ..ChatText::default() }.to_string()
-        } else {
-            let (does, to) = if adds { ("reacted", "to") } else { ("took back", "from") };
-            ChatText::action_of(&format!(
-                "{does} {emoji} {to} {}",
-                self.quotes.of(&chat.room_id, index)
-            ))
-        };
-        Message { content: content.as_str().into(), ..chat }
+            return Draft::words("")
+                .with_irc_tags(&format!("+draft/{name}={emoji}"))
+                .replying_to(index, false)
+                .post();
+        }
+        let (does, to) = if adds { ("reacted", "to") } else { ("took back", "from") };
+        Draft::action(&format!("{does} {emoji} {to} {}", self.quotes.of(room, index))).post()
     }
 
     /// The lines about the reactions in `details`, the UPDATE of a message in a history.
     pub(in crate::gateway::irc) fn reactions(
         &self,
-        details: &Message,
+        details: &Message<Event>,
         capabilities: Capabilities,
     ) -> Vec<Reply> {
-        let Update { reactions, .. } = details.content.parse().unwrap_or_default();
+        let Event::Update(update) = &details.content else { return Vec::new() };
         let as_tags = capabilities.has("message-tags") && capabilities.has("draft/event-playback");
-        let all = reactions.iter().flat_map(|it| it.by.iter().map(|user| (user, &*it.emoji)));
+        let all = update
+            .reactions
+            .iter()
+            .flat_map(|given| given.by.iter().map(|user| (user, &*given.emoji)));
         let lines = all.take(HISTORY_REACTIONS_MAX).flat_map(|(user, emoji)| {
-            let chat = Message::of(Kind::Chat, user).in_room(&details.room_id);
-            let chat = Message { timestamp: details.timestamp, ..chat };
-            let chat = self.reaction(chat, details.seq.unwrap_or_default(), (emoji, true), as_tags);
-            self.chat(&chat, capabilities, false)
+            let chat = Message {
+                timestamp: details.timestamp,
+                ..Message::new(user, ()).in_room(&details.room_id)
+            };
+            let said = self.reaction(
+                (&details.room_id, details.seq.unwrap_or_default()),
+                (emoji, true),
+                as_tags,
+            );
+            self.chat(&chat, &said, capabilities, false)
         });
         lines.collect()
     }
 
     /// The line with the link to `msg` in the chat page, if it has files. The page asks for a login, so they keep their rights.
-    pub(super) fn link(&self, msg: &Message, capabilities: Capabilities) -> Option<Reply> {
-        let index = msg.seq.filter(|_| !ChatText::parse(msg.content.text()).files().is_empty())?;
+    pub(super) fn link<C>(
+        &self,
+        msg: &Message<C>,
+        said: &Post,
+        capabilities: Capabilities,
+    ) -> Option<Reply> {
+        let index = msg.seq.filter(|_| !said.files().is_empty())?;
         let text = format!("[file] {}#{}/{index}", self.page, msg.room_id);
         Some(self.remark(msg, &text, capabilities))
     }

@@ -1,8 +1,8 @@
 use super::*;
-use crate::domain::{Content, Kind, Message, TextKind};
 use crate::gateway::irc::Line;
 use crate::gateway::irc::capabilities::Capabilities;
 use crate::gateway::irc::render::Names;
+use crate::protocol::{Draft, Event, Message, Post, TextKind};
 
 #[test]
 fn each_line_sets_its_format_again() {
@@ -63,8 +63,8 @@ fn the_lines_of_any_text_are_valid_alone_and_show_the_text_together() {
         let [network, sender, room] = [64, 32, 32].map(|most| "n".repeat(rng.usize(1..=most)));
         let kind = rng.choice([TextKind::Words, TextKind::Action, TextKind::Notice]).unwrap();
         let text = random_text(&mut rng);
-        let mut msg = Message::of(Kind::Chat, sender).in_room(room);
-        msg.content = Content::Text(ChatText::new(kind, &text).to_string());
+        let mut msg =
+            Message::new(sender, Event::Chat(Draft::new(kind, &text).post())).in_room(room);
         (msg.seq, msg.timestamp) = (Some(7), Some(0));
 
         let lines = Names::new("n1", &network).lines(&msg, capabilities);
@@ -76,11 +76,11 @@ fn the_lines_of_any_text_are_valid_alone_and_show_the_text_together() {
             assert_eq!(line.tag("msgid"), (at == 0).then_some("7"), "seed {seed}");
             assert!(line.tag("time").is_some(), "seed {seed}");
             assert_eq!(line.command == "NOTICE", kind == TextKind::Notice, "seed {seed}");
-            let said = ChatText::parse(line.param(1));
-            assert_eq!(said.kind == TextKind::Action, kind == TextKind::Action, "seed {seed}");
-            assert!(!said.text.contains(['\r', '\n', '\0']), "seed {seed}");
-            assert!(lines.len() == 1 || !said.text.contains(CTCP), "seed {seed}");
-            let part = seen(&said.text.replace(CTCP, ""));
+            let said = Post::from(line.param(1));
+            assert_eq!(said.kind() == TextKind::Action, kind == TextKind::Action, "seed {seed}");
+            assert!(!said.text().contains(['\r', '\n', '\0']), "seed {seed}");
+            assert!(lines.len() == 1 || !said.text().contains(CTCP), "seed {seed}");
+            let part = seen(&said.text().replace(CTCP, ""));
             assert!(!part.is_empty(), "seed {seed}");
             shown.extend(part);
         }

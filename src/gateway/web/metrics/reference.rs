@@ -5,9 +5,9 @@ use std::fmt::Write as _;
 use serde_json::json;
 
 use super::{LIMITS, text};
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::operation::{ClockJump, DiskStatus};
-use crate::domain::content::sites::{LinkStatus, SitesStatus};
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::operation::{ClockJump, DiskStatus};
+use crate::protocol::content::sites::{LinkStatus, SitesStatus};
 
 const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/metrics.md");
 /// The rest of the page is generated.

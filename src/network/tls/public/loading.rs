@@ -1,16 +1,18 @@
-//! Reads a certificate and its private key, as PEM in any encoding of text, or as DER. Each error names the file that is wrong.
+//! Reads a certificate and its private key, as PEM or as DER. Each error names the file that is wrong.
 
 use std::io;
 use std::path::Path;
 
+use encoding_rs::UTF_8;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::ParsedCertificate;
 use rustls::sign::CertifiedKey;
 
+use crate::domain::input::BOM;
 use crate::network::tls::authority::Certificate;
 use crate::network::tls::provider;
-use crate::system::text::{decode, read_bytes};
+use crate::system::text::read_bytes;
 
 /// The most bytes that are read of a file. Certificates are shorter, but a path that is wrong may name an endless device.
 const FILE_BYTES_MAX: u64 = 1024 * 1024;
@@ -59,7 +61,7 @@ fn chain(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, &'static str> {
             Err("has a private key, but no certificate")
         }
         _ => Err(
-            "has no certificate in PEM or DER; convert a .p12 or .pfx file with: openssl pkcs12 -nodes",
+            "has no certificate in PEM or DER; save PEM as UTF-8, or convert a .p12 or .pfx file with: openssl pkcs12 -nodes",
         ),
     }
 }
@@ -67,7 +69,7 @@ fn chain(bytes: &[u8]) -> Result<Vec<CertificateDer<'static>>, &'static str> {
 fn private_key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, &'static str> {
     let Some(text) = as_pem(bytes) else {
         return PrivateKeyDer::try_from(bytes.to_vec()).map_err(|_| {
-            "has no private key in PEM or DER, or an encrypted one; convert it with: openssl pkey"
+            "has no private key in PEM or DER, or an encrypted one; save PEM as UTF-8, or convert it with: openssl pkey"
         });
     };
     PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|_| {
@@ -83,16 +85,16 @@ fn private_key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, &'static str> {
 
 const DAMAGED: &str = "is damaged or cut short: a block from BEGIN to END cannot be read";
 
-/// The text, if `bytes` are PEM. Comments around its blocks may have any encoding.
+/// The text, if `bytes` are PEM. Comments around its blocks may have any encoding. Files that were joined have a BOM before later blocks.
 fn as_pem(bytes: &[u8]) -> Option<String> {
-    let text = decode(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes).into_owned());
+    let text = UTF_8.decode(bytes).0.replace(BOM, "");
     text.contains("-----BEGIN ").then_some(text)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::system::text::tests::as_saved;
+    use crate::system::text::tests::{as_saved, as_utf16};
 
     fn pem(name: &str, bytes: &[u8]) -> String {
         let text = data_encoding::BASE64.encode(bytes);
@@ -121,6 +123,12 @@ mod tests {
         assert_eq!(parsed(&certificate, &key).unwrap(), certificate, "DER");
         let both = [b"Z\xfcrich\n", texts.concat().as_bytes()].concat();
         assert_eq!(parsed(&both, &both).unwrap(), certificate, "one file, with Latin-1");
+        let joined = format!("{BOM}{}{BOM}{}", texts[0], texts[1]);
+        assert_eq!(parsed(&joined, &joined).unwrap(), certificate, "joined");
+        for unmarked in as_utf16(&joined.replace(BOM, "")) {
+            assert!(parsed(&unmarked, &key).unwrap_err().contains("save PEM as UTF-8"));
+            assert!(parsed(&certificate, &unmarked).unwrap_err().contains("save PEM as UTF-8"));
+        }
     }
 
     #[test]

@@ -1,8 +1,8 @@
 //! The acts for the changes of rooms and roles.
 
-use crate::domain::content::audit::{Act, Record};
-use crate::domain::content::membership::RoomChange;
-use crate::domain::content::{AccessChange, ModeChange, Role, Rule};
+use crate::protocol::content::audit::{Act, Record};
+use crate::protocol::content::membership::RoomChange;
+use crate::protocol::content::{AccessChange, ModeChange, Role, Rule};
 use crate::server::chat_state::Account;
 use crate::server::chat_state::rooms::membership::MemberChange;
 

@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 use super::upgrade::RulesVersion::V0_9;
 use super::{Effect, Now, People, Rights};
 use crate::domain::Index;
-use crate::domain::content::Role;
-use crate::domain::content::audit::{Act, Record};
+use crate::protocol::content::Role;
+use crate::protocol::content::audit::{Act, Record};
 
 pub(crate) mod acts;
 

@@ -3,9 +3,9 @@
 
 use super::{Files, KnownFile, Owner};
 use crate::domain::Index;
-use crate::domain::content::FileHash;
 use crate::domain::emoji::{LOGO, LOGO_PATH, OWN_MAX, PICTURE_BYTES_MAX};
-use crate::domain::refusal_text::sentence;
+use crate::domain::sentence::sentence;
+use crate::protocol::content::FileHash;
 use crate::server::chat_state::{Denial, People};
 
 /// They stand after all other files.

@@ -1,9 +1,10 @@
-//! The picture of a [link's preview](crate::domain::content::link_preview). It belongs to its message like any other file.
+//! The picture of a [link's preview](crate::protocol::content::link_preview). It belongs to its message like any other file.
 
 use super::{Files, KnownFile, Owner, Waiting};
-use crate::domain::content::extras::Extras;
-use crate::domain::content::link_preview::LinkPreview;
-use crate::domain::{ChatText, Index, Message};
+use crate::domain::Index;
+use crate::protocol::Message;
+use crate::protocol::content::extras::Extras;
+use crate::protocol::content::link_preview::LinkPreview;
 use crate::server::chat_state::People;
 use crate::server::chat_state::messages::details::Details;
 
@@ -25,7 +26,7 @@ impl Files {
         (said, seq): (&Message, Index),
         mut extras: Extras,
     ) -> Extras {
-        let text = || ChatText::parse(said.content.text()).text;
+        let text = || said.post().text();
         extras.link_preview.take_if(|preview| !preview.is_linked_in(text()));
         let upload = extras.link_preview.as_ref();
         let upload = upload.and_then(|preview| self.picture_of(people, &said.sender_id, preview));

@@ -16,8 +16,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::Relation;
-use crate::domain::content::{FileHash, SharedFile, Upload};
 use crate::domain::{Index, NodeId};
+use crate::protocol::content::{FileHash, SharedFile};
+pub(crate) use crate::protocol::entry::rooms::Reservation;
 use crate::storage::backup::NeededFiles;
 
 mod emoji;
@@ -34,15 +35,6 @@ const COUNTED_BYTES_LEAST: u64 = 64 * 1024;
 pub(crate) const NAME_BYTES_MAX: usize = 255;
 /// The most files of a message, without their previews.
 pub(crate) const OF_MESSAGE_MAX: usize = 10;
-
-/// UPLOAD as an entry.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Reservation {
-    #[serde(flatten)]
-    pub(crate) upload: Upload,
-    /// The setting of the sender's server, in bytes.
-    pub(crate) quota: u64,
-}
 
 /// A file in the state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,8 +7,9 @@ use super::{
     COUNTED_BYTES_LEAST, Files, HELD, KnownFile, OF_MESSAGE_MAX, Owner, RESERVED_MS, Reservation,
     Waiting,
 };
-use crate::domain::content::{FileSynced, SharedFile, Upload};
-use crate::domain::{ChatText, Index, Message};
+use crate::domain::Index;
+use crate::protocol::content::{FileSynced, SharedFile, Upload};
+use crate::protocol::{Message, Post};
 use crate::server::chat_state::people::cards::PHOTO_BYTES_MAX;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
 use crate::server::chat_state::{Denial, Noted, Now, People};
@@ -129,9 +130,9 @@ impl Files {
         &self,
         people: &People,
         user: &str,
-        text: &str,
+        post: &Post,
     ) -> Result<(Vec<&Waiting>, Vec<&Waiting>), Denial> {
-        let mut numbers = ChatText::parse(text).files();
+        let mut numbers = post.files().to_vec();
         numbers.dedup();
         let find =
             |number| self.upload_of(people, user, number).filter(|it| !it.holders.is_empty());
@@ -149,8 +150,7 @@ impl Files {
         entry: &Message,
         seq: Index,
     ) -> Result<Vec<SharedFile>, Denial> {
-        let (named, previews) =
-            self.uploads_named(people, &entry.sender_id, entry.content.text())?;
+        let (named, previews) = self.uploads_named(people, &entry.sender_id, entry.post())?;
         let numbers: Vec<Index> = named.iter().chain(&previews).map(|it| it.shared.file).collect();
         let shared = named.iter().map(|it| it.shared.clone()).collect();
         for number in numbers {

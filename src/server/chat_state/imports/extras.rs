@@ -1,9 +1,9 @@
 //! Imports groups, the meeting service, the team's language, timers, statuses and sections. Each has a key, so that a repeated import brings back nothing that has ended here.
 
 use super::Imports;
-use crate::domain::content::home::{CardChange, TeamChange};
-use crate::domain::content::personal::{Personal, TimedStatus};
-use crate::domain::content::timer::Timer;
+use crate::protocol::content::home::{CardChange, TeamChange};
+use crate::protocol::content::personal::{Personal, TimedStatus};
+use crate::protocol::content::timer::Timer;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_8, V0_9};
 use crate::server::chat_state::{Denial, MarkEditor, Noted, People, PeopleEditor};
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::Imports;
-use crate::domain::content::import::{Limit, Outline};
-use crate::domain::content::{Role, Topic};
 use crate::domain::ids::partners;
+use crate::protocol::content::import::{Limit, Outline};
+use crate::protocol::content::{Role, Topic};
 use crate::server::chat_state::rooms::access::Writers;
 use crate::server::chat_state::rooms::members::{Member, Rank};
 use crate::server::chat_state::rooms::membership::MemberChange;

@@ -1,8 +1,9 @@
 //! Lists the imported messages of a room, so that an importer can compare them with a later export.
 
 use super::Imports;
-use crate::domain::content::import::{Listing, PostKey, StoredPost, StoredPosts};
-use crate::domain::{ChatText, Index, Message};
+use crate::domain::Index;
+use crate::protocol::Message;
+use crate::protocol::content::import::{Listing, PostKey, StoredPost, StoredPosts};
 use crate::server::chat_state::MessageStorage;
 use crate::server::chat_state::store::{MessageStore, Read};
 
@@ -40,7 +41,7 @@ impl Imports {
         for (index, msg) in found {
             let Some(key) = key_of(&msg, &asked.room) else { continue };
             let edited_ms = messages.details(room_id, index)?.edited_ms.unwrap_or(0);
-            let checksum = crc32fast::hash(ChatText::parse(msg.content.text()).text.as_bytes());
+            let checksum = crc32fast::hash(msg.post().text().as_bytes());
             posts.push(StoredPost { index, key, by: msg.sender_id, edited_ms, checksum });
         }
         Ok(StoredPosts { posts, next })

@@ -1,8 +1,8 @@
 //! The ids that imported people and rooms had at Slack. The settings of webhooks and bots still have them.
 
-use crate::domain::content::import::{SLACK_EXPORT, source_of};
 use crate::domain::ids::{Named, partners};
 use crate::gateway::slack_text::SlackId;
+use crate::protocol::content::import::{SLACK_EXPORT, source_of};
 use crate::server::chat_state::{Overview, ReplicatedStorage};
 
 impl Overview<'_> {

@@ -1,6 +1,7 @@
 //! Addresses, their links, and what a new password does to them.
 
 use super::*;
+use crate::domain::Secret;
 
 fn email(text: &str) -> Email {
     Email::parse(text).unwrap()

@@ -5,9 +5,10 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use crate::domain::content::{Notify, Reason};
+use crate::domain::Index;
 use crate::domain::ids::partners;
-use crate::domain::{Index, Kind, Message};
+use crate::protocol::Message;
+use crate::protocol::content::{Notify, Reason};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::{MessageStore, Read, Seek};
 
@@ -54,7 +55,7 @@ impl Overview<'_> {
         found.retain(|(_, it)| rights.is_notified(user, it) && rights.is_open_to(user, it));
         let mut messages = Vec::new();
         for (index, room_id) in found.iter().skip(found.len().saturating_sub(MESSAGES_MAX)) {
-            let msg = state.messages.message(room_id, *index)?.filter(|it| it.kind() == Kind::Chat);
+            let msg = state.messages.message(room_id, *index)?.filter(Message::is_chat);
             messages.extend(msg.map(|it| Message { seq: Some(*index), ..it }));
         }
         Ok(messages)

@@ -4,10 +4,11 @@ use std::fmt::Write as _;
 
 use super::unread::MESSAGES_MAX;
 use super::{Letter, Purpose};
-use crate::domain::content::mail::{Mail, STOP_PATH};
+use crate::domain::Key;
 use crate::domain::ids::partner;
 use crate::domain::visible::visible;
-use crate::domain::{Key, Message};
+use crate::protocol::Message;
+use crate::protocol::content::mail::{Mail, STOP_PATH};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::Read;
 use crate::system::languages::{Language, Values};

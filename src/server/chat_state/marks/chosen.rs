@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Followed, Marks};
-use crate::domain::content::home::{Mark, Marking};
+use crate::domain::Index;
 use crate::domain::ids::partners;
-use crate::domain::{Index, Message};
+use crate::protocol::Message;
+use crate::protocol::content::home::{Mark, Marking};
 use crate::server::chat_state::{Denial, MarkEditor, Noted};
 
 /// The most saved messages of an account.

@@ -7,10 +7,11 @@
 use std::collections::BTreeSet;
 
 use super::Marks;
-use crate::domain::content::{InboxItem, Notify, ReadThread, Reason};
+use crate::domain::Index;
 use crate::domain::ids::partners;
 use crate::domain::mentions::{CHANNEL, HERE};
-use crate::domain::{Index, Message};
+use crate::protocol::Message;
+use crate::protocol::content::{InboxItem, Notify, ReadThread, Reason};
 use crate::server::chat_state::MarkEditor;
 use crate::server::chat_state::firing::{is_fired, is_reminder};
 use crate::server::chat_state::messages::details::Details;

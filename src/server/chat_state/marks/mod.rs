@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 use self::notes::Notes;
 use super::{Denial, MarkEditor, Relation, SharedTable};
 use crate::domain::Index;
-use crate::domain::content::{InboxItem, Notify};
 use crate::domain::ids::partners;
+use crate::protocol::content::{InboxItem, Notify};
+pub(crate) use crate::protocol::entry::rooms::Followed;
 
 pub(super) mod chosen;
 mod inbox;
@@ -40,19 +41,6 @@ pub(crate) struct AccountRooms {
     pub(crate) timers: timers::Timers,
 }
 
-/// A room on the list of an account.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Followed {
-    /// No message up to this index is unread: the account has come then, or has [written](writing).
-    pub(crate) since: Index,
-    pub(crate) notify: Notify,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) favourite: bool,
-    /// The message that is marked as unread. The read marker itself never moves back, as IRC demands.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) unread_from: Option<Index>,
-}
-
 /// The marks of all users. A snapshot shares them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Marks {
@@ -68,7 +56,7 @@ pub(crate) struct Marks {
     followers: BTreeMap<String, BTreeSet<String>>,
     /// Another one: the time of each account's next timer.
     next_timers: BTreeSet<(u64, String)>,
-    /// Another one: the latest [`relies_on_ms`](crate::domain::content::timer::Timer::relies_on_ms) of each account's timers.
+    /// Another one: the latest [`relies_on_ms`](crate::protocol::content::timer::Timer::relies_on_ms) of each account's timers.
     latest_plans: BTreeSet<(u64, String)>,
     /// Another one: the root of each thread about which an account has made a choice.
     choices: Relation<Index, Box<str>>,

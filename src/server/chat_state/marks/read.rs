@@ -6,8 +6,9 @@
 use std::collections::BTreeMap;
 
 use super::Marks;
-use crate::domain::content::{InboxItem, ReadPosition, Reason};
-use crate::domain::{Index, Message};
+use crate::domain::Index;
+use crate::protocol::Message;
+use crate::protocol::content::{InboxItem, ReadPosition, Reason};
 use crate::server::chat_state::store::{MessageStore, Read, Seek};
 use crate::server::chat_state::upgrade::RulesVersion::V0_9;
 use crate::server::chat_state::{MarkEditor, MessageStorage, Overview};

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::Marks;
-use crate::domain::Message;
-use crate::domain::content::timer::{Timer, TimerRequest};
 use crate::domain::ids::partner;
+use crate::protocol::Message;
+use crate::protocol::content::timer::{Timer, TimerRequest};
 use crate::server::chat_state::upgrade::RulesVersion::V0_9;
 use crate::server::chat_state::{Denial, Noted, Now};
 
@@ -150,7 +150,7 @@ impl Marks {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::Kind;
+    use crate::protocol::RecordType;
     use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 
     #[test]
@@ -165,7 +165,7 @@ mod tests {
                     TimerRequest::Change { id: "t".into(), at: Some(5), text, repeat: None };
                 marks
                     .change_timer(
-                        &Message::of(Kind::Timer, "ann"),
+                        &Message::of(RecordType::Timer, "ann"),
                         change,
                         Now { rules, ..Now::default() },
                     )

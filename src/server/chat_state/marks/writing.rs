@@ -5,8 +5,9 @@
 
 use std::sync::Arc;
 
+use crate::domain::Index;
 use crate::domain::ids::partners;
-use crate::domain::{Index, Message};
+use crate::protocol::Message;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::chat_state::{MarkEditor, Overview};

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{Details, Item};
+use crate::domain::Index;
 use crate::domain::columns::keys::hash_of;
-use crate::domain::{Index, Message};
+use crate::protocol::Message;
 use crate::server::packed::{Row, Rows};
 use crate::storage::history::{self, BlockId};
 

@@ -6,10 +6,11 @@
 use std::cmp::Reverse;
 
 use super::MessageStorage;
-use crate::domain::content::Deletion;
-use crate::domain::content::audit::{Act, Record};
+use crate::domain::Index;
 use crate::domain::ids::partners;
-use crate::domain::{Index, Kind, Message};
+use crate::protocol::Message;
+use crate::protocol::content::Deletion;
+use crate::protocol::content::audit::{Act, Record};
 use crate::server::chat_state::store::{Key, MessageStore, Needs, Read};
 use crate::server::chat_state::{Denial, Effect, MessageEditor, People};
 
@@ -43,7 +44,7 @@ impl MessageStorage {
                 && deletion.index.is_none_or(|at| said.seq == Some(at))
         });
         let found = found.into_iter().map(|said| (people.is_own(&said, (session, user)), said));
-        found.min_by_key(|(is_own, said)| (!is_own, !is_own && said.kind() != Kind::Chat))
+        found.min_by_key(|(is_own, said)| (!is_own, !is_own && !said.is_chat()))
     }
 
     /// The index of the message that `deletion` means in `room_id`, if it names none, and `sender` is this session of this user. Looks at
@@ -100,7 +101,7 @@ impl MessageEditor<'_> {
             (Some((true, said)), _) | (_, Some(said)) => {
                 (said.seq.unwrap_or_default(), said.sender_id)
             }
-            (Some((false, said)), None) if said.kind() == Kind::Chat => {
+            (Some((false, said)), None) if said.is_chat() => {
                 return Effect::Refused(Denial::NotYours);
             }
             _ => return Effect::Refused(Denial::NotFound),

@@ -10,8 +10,8 @@
 use serde::{Deserialize, Serialize};
 
 use crate::domain::Index;
-use crate::domain::content::extras::Extras;
-use crate::domain::content::{Cause, Reaction, SharedFile, Update};
+use crate::protocol::content::extras::Extras;
+use crate::protocol::content::{Cause, Reaction, SharedFile, Update};
 
 /// In a row, the details are this byte or 0, and then JSON. So blocks count their unread messages without parsing.
 const QUIET: u8 = 1;

@@ -2,27 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
 use super::details::Details;
 use crate::domain::Index;
-use crate::domain::raft_content::{Erase, Forget};
+use crate::protocol::Change;
+use crate::protocol::content::raft::{Erase, Forget};
+pub(crate) use crate::protocol::entry::rooms::{EraseReactions, Forgetting};
 use crate::server::chat_state::store::{MessageStore, Needs};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7, V0_9};
-use crate::server::chat_state::{Change, Effect, MessageEditor};
+use crate::server::chat_state::{Effect, MessageEditor};
 
 /// The id of a FORGET or ERASE that gets a record in the audit trail. The entries of older leaders have no id, and no record.
 pub(crate) const RETENTION_ID: &str = "retention";
-
-/// FORGET. [`Forget`] has no field for the rooms that keep their messages longer than the chat.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Forgetting {
-    #[serde(flatten)]
-    pub(crate) forget: Forget,
-    /// Under the rules of version 0.9: those rooms. The entry names them, because a machine's flags are not replicated.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) spared: BTreeSet<String>,
-}
 
 impl Change {
     /// The same for this change in `room_id`.
@@ -38,16 +28,6 @@ impl Change {
 /// What applying `forget` at `seq` reads.
 pub(crate) fn needs_of_forgetting(forget: &Forget, seq: Index) -> Needs {
     Needs::Forgetting(forget.up_to.min(seq))
-}
-
-/// An ERASE that removes the reactions of a user from a row of its room: a message, or the note of a reaction.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct EraseReactions {
-    pub(crate) reactions_of: String,
-    pub(crate) index: Index,
-    /// Under the rules of 0.7: the only reaction to remove. The others may be from another owner of the name.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) emoji: Option<String>,
 }
 
 impl super::MessageStorage {

@@ -9,7 +9,8 @@
 use std::collections::BTreeSet;
 
 use super::{BLOCK_BYTES, MessageStorage, Room};
-use crate::domain::{Index, Message};
+use crate::domain::Index;
+use crate::protocol::Message;
 use crate::server::chat_state::store::Read;
 use crate::storage::history::BlockId;
 

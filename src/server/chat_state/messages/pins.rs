@@ -6,10 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::MessageStorage;
 use super::details::Details;
-use crate::domain::content::Cause;
-use crate::domain::content::home::Pin;
+use crate::domain::Index;
 use crate::domain::ids::partners;
-use crate::domain::{Index, Message};
+use crate::protocol::Message;
+use crate::protocol::content::Cause;
+use crate::protocol::content::home::Pin;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::{Denial, MessageEditor, Noted, People};
 

@@ -1,12 +1,15 @@
 //! CHAT: a new message.
 
 use super::details::Details;
-use crate::domain::content::extras::Extras;
-use crate::domain::{ChatText, Content, Entry, Index, Kind, Message, TextKind};
+use crate::domain::Index;
+use crate::protocol::stamped_chat::for_readers;
+use crate::protocol::{Draft, Entry, Message, TextKind};
 use crate::server::chat_state::firing::{is_fired, is_reminder};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::upgrade::RulesVersion::V0_3;
 use crate::server::chat_state::{Effect, MessageEditor};
+
+use std::borrow::Cow;
 
 impl MessageEditor<'_> {
     /// Applies the CHAT at `seq` of the session `id`.
@@ -14,8 +17,11 @@ impl MessageEditor<'_> {
         if let Err(denial) = self.rights().check_writing(id, &entry.sender_id, &entry.room_id) {
             return Effect::Refused(denial);
         }
-        let detached = Extras::detach(entry, self.now.rules.since());
-        let (shown, extras) = detached.map(|(chat, extras)| (Entry::from(chat), extras)).unzip();
+        let extras = entry.post().extras(self.now.rules.since());
+        let shown = match for_readers(entry, self.now.rules.since()) {
+            Cow::Owned(shown) => Some(Entry::from(shown)),
+            Cow::Borrowed(_) => None,
+        };
         let entry = shown.as_ref().unwrap_or(entry);
         let has_details = self.now.has_rules(V0_3);
         let files =
@@ -30,11 +36,7 @@ impl MessageEditor<'_> {
             thread: thread.as_ref().map(|it| it.root),
             in_room,
             files,
-            extras: self.files.attach_picture(
-                self.people,
-                (entry, seq),
-                extras.unwrap_or_default(),
-            ),
+            extras: self.files.attach_picture(self.people, (entry, seq), extras),
             grouped: self.people.grouped_in(entry),
             ..Details::default()
         };
@@ -52,8 +54,7 @@ impl MessageEditor<'_> {
 
     /// Tells in the history of its room that the TOPIC `entry` has changed the topic.
     pub(crate) fn tell_topic(&mut self, entry: &Message, text: &str) {
-        let mut said = entry.clone();
-        said.set(Kind::Chat, Content::Text(ChatText::new(TextKind::Topic, text).to_string()));
+        let said = entry.carrying(Draft::new(TextKind::Topic, text).post().into());
         self.messages.store(self.now.index, &said, self.now.ms);
     }
 }

@@ -2,9 +2,10 @@
 
 use super::MessageStorage;
 use super::times::Times;
-use crate::domain::content::bots::Moment;
-use crate::domain::content::{HistoryRequest, HistoryStart};
-use crate::domain::{Index, Message};
+use crate::domain::Index;
+use crate::protocol::Message;
+use crate::protocol::content::bots::Moment;
+use crate::protocol::content::{HistoryRequest, HistoryStart};
 use crate::server::chat_state::store::{Key, MessageStore, Read, Seek};
 
 impl MessageStorage {

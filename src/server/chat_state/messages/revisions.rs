@@ -3,17 +3,18 @@
 use super::MessageStorage;
 use super::details::Details;
 use super::dropped::EraseReactions;
-use crate::domain::content::controls::Revision;
-use crate::domain::content::extras::Extras;
-use crate::domain::content::home::Pin;
-use crate::domain::content::link_preview::LinkPreview;
-use crate::domain::content::notice::without_notice;
-use crate::domain::content::{Cause, Position, React, Reaction, Update};
+use crate::domain::Index;
 use crate::domain::ids::partners;
-use crate::domain::{ChatText, Index, Kind, Message, TextKind};
+use crate::protocol::content::controls::Revision;
+use crate::protocol::content::extras::Extras;
+use crate::protocol::content::home::Pin;
+use crate::protocol::content::link_preview::LinkPreview;
+use crate::protocol::content::{Cause, Position, React, Reaction, Update};
+use crate::protocol::stamped_chat::shown_as;
+use crate::protocol::{Change, Entry, Event, Message, TextKind};
 use crate::server::chat_state::store::{Key, MessageStore, Needs, Read};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7, V0_8, V0_9};
-use crate::server::chat_state::{Change, Decoded, Denial, MessageEditor, Noted, Rights};
+use crate::server::chat_state::{Denial, MessageEditor, Noted, Rights};
 
 /// The most different emoji of a message.
 pub(crate) const EMOJI_MAX: usize = 50;
@@ -33,12 +34,12 @@ pub(crate) fn target_of(entry: &Message, change: &Change) -> Option<Index> {
     {
         return Some(*index);
     }
-    matches!(change, Change::Chat).then(|| ChatText::parse(entry.content.text()).reply_to())?
+    matches!(change, Change::Chat).then(|| entry.post().reply_to())?
 }
 
 /// Whether the CHAT `entry`, if it is a reply, asks to be shown in its room, too.
 pub(crate) fn goes_to_room(entry: &Message) -> bool {
-    ChatText::parse(entry.content.text()).client_tags().any(|(name, _)| name == ChatText::IN_ROOM)
+    entry.post().is_also_in_room()
 }
 
 /// A thread after its latest reply.
@@ -52,7 +53,7 @@ pub(crate) struct Thread {
 
 impl MessageStorage {
     /// What applying `entry` reads in its room, if it has a [target](target_of).
-    pub(crate) fn needs_of_revision(&self, entry: &Decoded) -> Option<Needs> {
+    pub(crate) fn needs_of_revision(&self, entry: &Entry) -> Option<Needs> {
         target_of(entry, entry.change()).filter(|_| self.has_shared_blocks()).map(Needs::Entry)
     }
 
@@ -64,18 +65,18 @@ impl MessageStorage {
     }
 
     /// The UPDATE with the details of the message or tombstone at `index`. `None` if it has none to tell.
-    pub(crate) fn update_of(&self, room_id: &str, index: Index) -> Read<Option<Message>> {
+    pub(crate) fn update_of(&self, room_id: &str, index: Index) -> Read<Option<Message<Event>>> {
         let details = self.details(room_id, index)?;
         if details.is_empty() {
             return Ok(None);
         }
         let found = self.find(room_id, Key::WithoutText(index))?.pop();
-        let told = found.filter(|it| it.kind() == Kind::Chat || !details.replies.is_empty());
+        let told = found.filter(|it| it.is_chat() || !details.replies.is_empty());
         Ok(told.map(|said| as_update(&said, details.to_update())))
     }
 
     /// The UPDATEs that precede the message at `index`, or the notice of its deletion: that of its root, and its own.
-    pub(crate) fn updates_before(&self, room_id: &str, index: Index) -> Read<Vec<Message>> {
+    pub(crate) fn updates_before(&self, room_id: &str, index: Index) -> Read<Vec<Message<Event>>> {
         let mut updates = Vec::new();
         if let Some(root) = self.details(room_id, index)?.thread {
             let update = self.details(room_id, root)?.to_update();
@@ -87,16 +88,21 @@ impl MessageStorage {
     }
 
     /// The UPDATE for the change at `seq` of the message at `of`. `None` if that is deleted.
-    pub(crate) fn update_by(&self, room_id: &str, of: Index, seq: Index) -> Read<Option<Message>> {
+    pub(crate) fn update_by(
+        &self,
+        room_id: &str,
+        of: Index,
+        seq: Index,
+    ) -> Read<Option<Message<Event>>> {
         let cause = self.details(room_id, seq)?.cause;
         // Without a cause, a client can only replace the whole message.
         let has_text = matches!(cause, Some(Cause::Edit) | None);
         let key = if has_text { Key::Index(of) } else { Key::WithoutText(of) };
         let found = self.find(room_id, key)?.pop();
-        let Some(said) = found.filter(|it| it.kind() == Kind::Chat) else {
+        let Some(said) = found.filter(Message::is_chat) else {
             return Ok(None);
         };
-        let text = has_text.then(|| said.content.text().into());
+        let text = has_text.then(|| said.post().clone());
         let update = Update { text, cause, ..self.details(room_id, of)?.to_update() };
         let position = Some(Position::Sequence(seq));
         Ok(Some(Message { position, ..as_update(&said, update) }))
@@ -128,7 +134,7 @@ impl MessageEditor<'_> {
         }
         self.rights().check_writing(id, user, room_id)?;
         let found = self.target(room_id, index);
-        found.filter(|(said, _)| said.kind() == Kind::Chat).ok_or(Denial::NoMessage(index))
+        found.filter(|(said, _)| said.is_chat()).ok_or(Denial::NoMessage(index))
     }
 
     /// Applies the EDIT at `seq`.
@@ -145,22 +151,21 @@ impl MessageEditor<'_> {
         if link_preview.is_some() && self.now.has_rules(V0_9) {
             return Ok(self.set_preview(&said, details, link_preview, seq));
         }
-        let old = ChatText::parse(said.content.text());
-        let new = ChatText { text: &text, ..old };
-        let content = new.to_string();
+        let old = said.post();
+
         // The text must not make it a topic, or a reply.
-        if ChatText::parse(&content) != new
-            || matches!(old.kind, TextKind::Topic | TextKind::Invite)
-        {
+        let Some(new) =
+            old.edited(&text).filter(|_| !matches!(old.kind(), TextKind::Topic | TextKind::Invite))
+        else {
             return Err(Denial::Forbidden(
                 "an edit cannot change a topic, an invitation or the kind of a message",
             ));
-        }
-        if new == old && panel == details.extras.panel {
+        };
+        if text == old.text() && panel == details.extras.panel {
             return Ok(false);
         }
-        let voids_notice = new != old && self.now.has_rules(V0_9);
-        let content = if voids_notice { without_notice(content) } else { content };
+        let voids_notice = text != old.text() && self.now.has_rules(V0_9);
+        let content = if voids_notice { new.without_notice() } else { new };
         let mut details = Details { edited_ms: Some(self.now.ms), ..details };
         details.extras.panel = panel;
         if details.extras.link_preview.as_ref().is_some_and(|preview| !preview.is_linked_in(&text))
@@ -169,7 +174,7 @@ impl MessageEditor<'_> {
         }
         let former = [self.people.mentioned_in(&said), details.grouped.clone()].concat();
         let of_old_text = self.people.grouped_in(&said);
-        let edited = Message { content: content.as_str().into(), ..said };
+        let edited = Message { content: content.into(), ..said };
         let of_new_text = self.people.grouped_in(&edited);
         if of_new_text != of_old_text {
             details.grouped = of_new_text;
@@ -271,9 +276,7 @@ impl MessageEditor<'_> {
 }
 
 /// `update` as a notice about `said`, a message or a tombstone.
-pub(crate) fn as_update(said: &Message, update: Update) -> Message {
-    let update = Update { deleted: said.kind() != Kind::Chat, ..update };
-    let notice = Message::of(Kind::Update, &*said.sender_id).with_id(&said.message_id);
-    let notice = notice.in_room(&said.room_id).with_content(&update);
-    Message { seq: said.seq, timestamp: said.timestamp, ..notice }
+pub(crate) fn as_update(said: &Message, update: Update) -> Message<Event> {
+    let update = Update { deleted: !said.is_chat(), ..update };
+    shown_as(said, Event::Update(update.into()))
 }

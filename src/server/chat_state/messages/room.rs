@@ -16,7 +16,8 @@ use serde::{Deserialize, Serialize};
 use self::outline::Outline;
 use super::block::{Amount, Block, Head, Part, entry_of};
 use super::{Cache, Details, Item, Needs, Read, RoomSummary};
-use crate::domain::{Content, Index, Kind, Message};
+use crate::domain::Index;
+use crate::protocol::{Content, Message, RecordType};
 use crate::server::packed::{Row, Rows};
 use crate::storage::history::{self, BlockId};
 
@@ -332,10 +333,10 @@ impl Room {
     pub(super) fn delete(&mut self, of: Index, seq: Index, block_bytes: usize) -> bool {
         const PREPARED: &str = "the change was prepared";
         let found = self.without_text_at(of).expect(PREPARED);
-        let Some(mut gone) = found.filter(|msg| msg.kind() == Kind::Chat) else {
+        let Some(mut gone) = found.filter(Message::is_chat) else {
             return false;
         };
-        gone.set(Kind::Delete, Content::Empty);
+        gone.content = Content::empty(RecordType::Delete);
         self.uncount_sender(&gone.sender_id);
         let details = self.details(of).expect(PREPARED).of_tombstone();
         self.revise(&gone, &details, Some(seq), usize::MAX);

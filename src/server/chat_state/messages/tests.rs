@@ -6,12 +6,12 @@ use proptest::prelude::*;
 
 use super::parking::{PARKED_MAX, Parking};
 use super::*;
-use crate::domain::{Content, Kind};
+use crate::protocol::{Content, RecordType};
 use crate::storage::history::{BlockStore, Job, MemoryStore};
 use crate::testing::processor_time;
 
 fn chat(seq: Index, room_id: &str, text: &str) -> Message {
-    let mut msg = Message::of(Kind::Chat, "alice").with_id(format!("s-{seq}"));
+    let mut msg = Message::of(RecordType::Chat, "alice").with_id(format!("s-{seq}"));
     msg.room_id = room_id.into();
     msg.content = text.into();
     (msg.session, msg.seq, msg.timestamp) = (Some("s".into()), Some(seq), Some(seq));
@@ -261,7 +261,7 @@ fn the_tails_of_all_rooms_have_a_bound_and_a_slow_room_keeps_one_block() {
                 server.messages.due_parking(0, (week + 1) * WEEK_MS, true).unwrap();
             assert_eq!(count, PARKED_MAX);
             assert_eq!(
-                Parking::of(&Message::of(Kind::Noop, "").with_id(parking.id())),
+                Parking::of(&Message::of(RecordType::Noop, "").with_id(parking.id())),
                 Some(parking)
             );
             server.park(parking);
@@ -341,7 +341,7 @@ fn what_is_shown_of_a_room_takes_no_longer_for_many_deletions() {
     loader.entry("lobby", Item::Message(1), Some(&chat(1, "lobby", "text"))).unwrap();
     for seq in 2..2 + count {
         let mut gone = chat(seq, "lobby", "");
-        gone.set(Kind::Delete, Content::Empty);
+        gone.content = Content::empty(RecordType::Delete);
         loader.entry("lobby", Item::Tombstone { seq, by: seq + count }, Some(&gone)).unwrap();
     }
     for of in 2..2 + count {
@@ -409,7 +409,7 @@ fn places_of_a_snapshot_that_do_not_ascend_are_refused() {
     assert_eq!(again, "the place 7 of lobby stands behind 7");
     assert!(loader.entry("lobby", Item::Message(8), None).is_err());
     let mut gone = chat(9, "lobby", "");
-    gone.set(Kind::Delete, Content::Empty);
+    gone.content = Content::empty(RecordType::Delete);
     assert_eq!(loader.entry("lobby", Item::Tombstone { seq: 9, by: 10 }, Some(&gone)), Ok(()));
     assert!(loader.entry("lobby", Item::Deletion { seq: 10, of: 7 }, None).is_err());
     assert_eq!(loader.entry("lobby", Item::Deletion { seq: 10, of: 9 }, None), Ok(()));

@@ -9,8 +9,9 @@ use super::block::{Block, Head, Part, entry_of};
 use super::room::RoomNotes;
 use super::times::{SavedMarks, Times};
 use super::{BLOCK_BYTES, BLOCK_BYTES_LEAST, Cache, Details, Item, MessageStorage, Room, size_of};
+use crate::domain::Index;
 use crate::domain::ids::Name;
-use crate::domain::{Index, Kind, Message};
+use crate::protocol::{Message, RecordType};
 use crate::server::chat_state::SharedMap;
 use crate::server::packed::{Row, Rows};
 use crate::storage::history::{BlockId, BlockIds};
@@ -173,12 +174,12 @@ impl Loader {
             return Err(format!("the place {seq} of {room_id} stands behind {last}"));
         }
         let has_blocks = self.messages.block_bytes.is_some();
-        let is_a = |kind| msg.is_some_and(|it| it.kind() == kind && it.room_id == room_id);
+        let is_a = |kind| msg.is_some_and(|it| it.record_type() == kind && it.room_id == room_id);
         let is_valid = match entry {
-            Item::Message(_) => is_a(Kind::Chat),
+            Item::Message(_) => is_a(RecordType::Chat),
             Item::Tombstone { by, .. } => {
                 self.gone.extend((!has_blocks).then(|| (seq, (room_id.into(), by))));
-                is_a(Kind::Delete)
+                is_a(RecordType::Delete)
             }
             Item::Change { of, .. } => {
                 (details.cause.is_some() || details.is_erased) && (1..seq).contains(&of)
@@ -311,11 +312,11 @@ impl MessageStorage {
     /// All messages, in order, with the tombstones of deleted ones. Returns all at once and waits for the disk, so use it only for small
     /// histories.
     #[cfg(test)]
-    pub(crate) fn all(&self) -> Vec<crate::domain::Entry> {
+    pub(crate) fn all(&self) -> Vec<crate::protocol::Entry> {
         let mut all = Vec::new();
         for room in self.rooms.values() {
             room.visit_patiently(0, |row| {
-                all.extend(row.to_message().map(crate::domain::Entry::from));
+                all.extend(row.to_message().map(crate::protocol::Entry::from));
                 true
             });
         }

@@ -9,7 +9,7 @@ use std::ops::{Deref, RangeInclusive};
 use super::accounts::Account;
 use super::tags::Tag;
 use crate::domain::Index;
-use crate::domain::content::Role;
+use crate::protocol::content::Role;
 use crate::server::chat_state::SharedTable;
 
 /// What the answer to PEOPLE says about an account, without its status and its presence.

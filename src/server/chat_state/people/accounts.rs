@@ -14,23 +14,17 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
-
 use super::People;
 use super::keys::Keys;
 use super::sessions::Session;
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::bots::Delivery;
-use crate::domain::content::home::Card;
-use crate::domain::content::login::Meaning;
-use crate::domain::content::personal::{Section, TimedStatus};
-use crate::domain::content::{
+use crate::domain::sentence::sentence;
+use crate::domain::{Index, TokenId};
+use crate::protocol::content::{
     AccountContent, AccountStatus, Device, NewLogin, NewToken, Role, TokenStatus,
 };
-use crate::domain::refusal_text::sentence;
-use crate::domain::webhook::Webhook;
-use crate::domain::{Index, TokenId};
-use crate::server::chat_state::mail::Mailbox;
+pub use crate::protocol::entry::accounts::Account;
+pub(crate) use crate::protocol::entry::accounts::{AccountEntry, KnownToken};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::{Denial, Now};
 
@@ -47,111 +41,6 @@ mod withdrawn;
 
 /// The most tokens of an account. Those that have expired do not count.
 const TOKENS_MAX: usize = 100;
-
-/// A user name with a password or tokens.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(clippy::struct_excessive_bools, reason = "independent fields on the disk")]
-pub struct Account {
-    /// The hash that a password is checked against; absent while an invitation waits to be used.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub verifier: Option<String>,
-    /// The index of the entry that created it. Later messages under this name belong to the account.
-    pub since: Index,
-    /// What it may do. Accounts of version 0.1 are members.
-    #[serde(default)]
-    pub role: Role,
-    /// Whether it is a guest that reads only the rooms to which it is invited.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_restricted: bool,
-    /// Whether logins are refused.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_disabled: bool,
-    /// A login with a password counts only if it was checked at this index or later.
-    #[serde(default)]
-    pub(crate) password_since: Index,
-    /// Boxed, because a map with one entry has space for eleven.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    tokens: BTreeMap<TokenId, Box<KnownToken>>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) card: Option<std::sync::Arc<Card>>,
-    /// It takes the place of the status in the `card`. [`Self::card_at`] says whether it has ended.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) timed_status: Option<Box<TimedStatus>>,
-    /// A snapshot shares them.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) sections: Option<std::sync::Arc<[Section]>>,
-    /// How its owner is shown; empty for the user name.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub(crate) display_name: String,
-    /// The tag of the language that its owner has chosen, or an empty text.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub(crate) language: String,
-    /// The same for the language that its owner's last browser prefers.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub(crate) browser_language: String,
-    #[serde(default, skip_serializing_if = "Keys::is_empty")]
-    pub(crate) keys: Keys,
-    /// Its subject at the identity provider. Then it has no password.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) linked: Option<Box<logins::Linked>>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) factor: Option<Box<factor::Factor>>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) mail: Option<Box<Mailbox>>,
-    /// Whether an admin requires a second factor.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    needs_factor: bool,
-    /// Whether an import has brought it as a bot.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) came_as_bot: bool,
-    /// Whether it has moved to another site, so that its tokens do not count here.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    has_moved: bool,
-    /// How far its bot has handled the events of Socket Mode.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) delivery: Option<Box<Delivery>>,
-    /// Present if programs could use it [before version 0.6](before_0_6): the tokens that it had then.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    tokens_before_0_6: Option<Box<[TokenId]>>,
-    /// The meaning that an operator has chosen for these tokens.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    settled_as: Option<Meaning>,
-    /// Present if programs may have used it [before version 0.8](before_0_8): the tokens that it had when the rules of 0.9 began.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    tokens_before_0_8: Option<Box<[TokenId]>>,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct KnownToken {
-    /// In milliseconds of log time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    expires_ms: Option<u64>,
-    /// Whether it is an invitation.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    invites: bool,
-    /// For a lasting login: what its client has called it.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    device: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    webhook: Option<Webhook>,
-    /// Present if a LOGIN has made it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    source: Option<logins::Source>,
-}
-
-/// An ACCOUNT entry. That of a lasting login names its device, and that of a webhook its room.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct AccountEntry {
-    #[serde(flatten)]
-    pub(crate) change: AccountContent,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub(crate) device: String,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) webhook: Option<Webhook>,
-    /// Beside the role `guest`: whether the account is a restricted guest.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) restricted: bool,
-}
 
 impl KnownToken {
     fn new(token: NewToken, invites: bool, now_ms: u64) -> Self {

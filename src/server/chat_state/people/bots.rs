@@ -1,9 +1,9 @@
 //! What the replicated state has for bots: their slash commands, and how far each has handled its events.
 
 use super::People;
-use crate::domain::content::audit::{Act, Record};
-use crate::domain::content::bots::{BotCommand, BotCommands, Delivered, Delivery};
-use crate::domain::refusal_text::sentence;
+use crate::domain::sentence::sentence;
+use crate::protocol::content::audit::{Act, Record};
+use crate::protocol::content::bots::{BotCommand, BotCommands, Delivered, Delivery};
 use crate::server::chat_state::upgrade::RulesVersion::V0_6;
 use crate::server::chat_state::{Denial, Noted};
 

@@ -6,11 +6,11 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::People;
-use crate::domain::Message;
-use crate::domain::content::audit::Act;
-use crate::domain::content::home::{Card, CardChange};
-use crate::domain::content::personal::TimedStatus;
-use crate::domain::content::{Naming, Role};
+use crate::protocol::Message;
+use crate::protocol::content::audit::Act;
+use crate::protocol::content::home::{Card, CardChange};
+use crate::protocol::content::personal::TimedStatus;
+use crate::protocol::content::{Naming, Role};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_8, V0_9};
 use crate::server::chat_state::{Denial, Noted, PeopleEditor};
 
@@ -116,7 +116,7 @@ impl PeopleEditor<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::quiet::{QuietHours, QuietWeek};
+    use crate::protocol::content::quiet::{QuietHours, QuietWeek};
 
     #[test]
     fn quiet_hours_cross_midnight_and_follow_summer_time() {

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::People;
-use crate::domain::Message;
-use crate::domain::content::home::Groups;
+use crate::protocol::Message;
+use crate::protocol::content::home::Groups;
 use crate::server::chat_state::{Denial, Rights};
 
 /// The most groups of a team.

@@ -4,9 +4,10 @@ use super::People;
 use super::accounts::Account;
 use super::accounts::factor::FactorProof;
 use super::sessions::SESSION_KEPT_MS;
-use crate::domain::content::{NewName, Registration};
 use crate::domain::ids::Name;
-use crate::domain::{Index, Kind, Message, TokenId};
+use crate::domain::{Index, TokenId};
+use crate::protocol::Message;
+use crate::protocol::content::{NewName, Registration};
 use crate::server::chat_state::marks::notes::ALL_ROOMS;
 use crate::server::chat_state::{Denial, Effect, PeopleEditor};
 use crate::server::planted;
@@ -50,7 +51,7 @@ impl People {
     /// Whether `msg` is a CHAT that was applied before.
     pub(crate) fn has_stored(&self, msg: &Message) -> bool {
         let is_known = |(session, message_id)| self.contains(session, message_id);
-        msg.kind() == Kind::Chat && msg.duplicate_key().is_some_and(is_known)
+        msg.is_chat() && msg.duplicate_key().is_some_and(is_known)
     }
 
     /// The account that `session` is logged in to, and the token that it used.

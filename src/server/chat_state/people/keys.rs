@@ -3,23 +3,18 @@
 //! Message ids are remembered by session, and a session has one connection. But a program that uses HTTP sends requests side by side, and
 //! repeats one at any server. So its keys belong to its account.
 
-use std::collections::VecDeque;
 use std::sync::Arc;
-
-use serde::{Deserialize, Serialize};
 
 use super::People;
 use super::sessions::SESSION_KEPT_MS;
+use crate::domain::Index;
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::{Index, Message};
+use crate::protocol::Message;
+pub(crate) use crate::protocol::entry::accounts::Keys;
 use crate::server::chat_state::{Denial, Effect, Now};
 
 /// The most keys of an account. Looking through all takes about 10 microseconds.
 const KEYS_MAX: usize = 10_000;
-
-/// Each key with the index and the log time of its message, the oldest first. Shared with a snapshot while that is written.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Keys(Arc<VecDeque<(KeyedId, Index, u64)>>);
 
 fn is_over(used_ms: u64, now_ms: u64) -> bool {
     used_ms.saturating_add(SESSION_KEPT_MS) < now_ms

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use super::People;
-use crate::domain::content::home::CardChange;
+use crate::protocol::content::home::CardChange;
 use crate::server::chat_state::upgrade::RulesVersion::V0_8;
 use crate::server::chat_state::{Account, Now};
 use crate::system::languages::Language;

@@ -4,13 +4,13 @@ use super::People;
 use crate::domain::mentions::{
     CHANNEL, HERE, Mention, each_mention, exact, known_mentions, names_in, old,
 };
-use crate::domain::{ChatText, Message};
+use crate::protocol::{Message, Post};
 use crate::server::chat_state::upgrade::RulesVersion::{self, V0_4, V0_5};
 
 impl People {
     /// The accounts and groups that the CHAT `msg` mentions, and [`CHANNEL`] and [`HERE`].
     pub(crate) fn mentioned_in(&self, msg: &Message) -> Vec<String> {
-        let text = ChatText::parse(msg.content.text()).text;
+        let text = msg.post().text();
         if self.now.has_rules(V0_5) {
             self.mentions_by_any_name(text)
         } else {
@@ -34,11 +34,11 @@ impl People {
         )
     }
 
-    /// `text` without the marks of [exact] mentions, if it has such marks and they change nothing.
-    pub(crate) fn without_needless_marks(&self, text: &str) -> Option<String> {
-        let names = |text| self.mentions_by_any_name(ChatText::parse(text).text);
-        let plain = exact::without_marks(text)?;
-        (names(&plain) == names(text)).then_some(plain)
+    /// `post` without the marks of [exact] mentions, if it has such marks and they change nothing.
+    pub(crate) fn without_needless_marks(&self, post: &Post) -> Option<Post> {
+        let names = |post: &Post| self.mentions_by_any_name(post.text());
+        let plain = Post::from(exact::without_marks(post.source())?);
+        (names(&plain) == names(post)).then_some(plain)
     }
 
     pub(crate) fn mentions_by_rules(&self, text: &str, rules: RulesVersion) -> Vec<String> {

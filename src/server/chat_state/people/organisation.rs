@@ -8,12 +8,13 @@ use serde::{Deserialize, Serialize};
 
 use super::People;
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::Role;
-use crate::domain::content::audit::{Act, Record};
-use crate::domain::content::bots::BotCommands;
-use crate::domain::content::home::{Groups, OpenInvitation, TeamChange};
 use crate::domain::emoji::LOGO;
-use crate::domain::{Index, Message, TokenId};
+use crate::domain::{Index, TokenId};
+use crate::protocol::Message;
+use crate::protocol::content::Role;
+use crate::protocol::content::audit::{Act, Record};
+use crate::protocol::content::bots::BotCommands;
+use crate::protocol::content::home::{Groups, OpenInvitation, TeamChange};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_8};
 use crate::server::chat_state::{Denial, Noted, PeopleEditor};
 

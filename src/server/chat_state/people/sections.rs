@@ -2,11 +2,11 @@
 //!
 //! A section stores the ids of its rooms, and gives no right to read. The right is checked whenever the sections are sent.
 
-use crate::domain::content::personal::{
+use crate::domain::ids::partners;
+use crate::domain::sentence::sentence;
+use crate::protocol::content::personal::{
     SECTION_ROOMS_MAX, SECTIONS_MAX, Section, SectionAction, SectionChange,
 };
-use crate::domain::ids::partners;
-use crate::domain::refusal_text::sentence;
 use crate::server::chat_state::{Account, Denial, Rights};
 
 const GONE: Denial = Denial::Forbidden(sentence!("this section no longer exists"));

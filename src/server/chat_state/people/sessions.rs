@@ -62,9 +62,9 @@ use seen::{Id, Seen};
 use serde::{Deserialize, Serialize};
 
 use super::accounts::Login;
-use crate::domain::content::is_authenticated;
 use crate::domain::fast_map::FastMap;
 use crate::domain::{Index, TokenId};
+use crate::protocol::content::is_authenticated;
 
 mod seen;
 

@@ -2,9 +2,9 @@
 
 use super::accounts::Account;
 use crate::domain::TokenId;
-use crate::domain::content::Role;
-use crate::domain::content::mail::Email;
+use crate::domain::email::Email;
 use crate::domain::provider::Subject;
+use crate::protocol::content::Role;
 use crate::server::chat_state::mail::Mailbox;
 
 /// See the module.

@@ -6,8 +6,8 @@
 
 use std::sync::Arc;
 
-use crate::domain::content::home::Card;
-use crate::domain::content::personal::{STATUS_MS_MAX, TimedStatus};
+use crate::protocol::content::home::Card;
+use crate::protocol::content::personal::{STATUS_MS_MAX, TimedStatus};
 use crate::server::chat_state::{Account, Now, ReplicatedStorage};
 
 impl TimedStatus {

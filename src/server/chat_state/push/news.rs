@@ -8,12 +8,12 @@ use std::ops::Range;
 
 use super::wording::Wording;
 use super::{Pushes, Subscribed};
-use crate::domain::content::quotation::is_bare_forward;
-use crate::domain::content::{Notification, Notify, Reason};
+use crate::domain::Index;
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::partners;
 use crate::domain::mentions::exact;
-use crate::domain::{ChatText, Index, Message};
+use crate::protocol::Message;
+use crate::protocol::content::{Notification, Notify, Reason};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::quotations::Quotations;
 use crate::server::chat_state::store::{MessageStore, Read, Seek, WhichRooms};
@@ -135,8 +135,7 @@ impl<'a> Overview<'a> {
             if msg.timestamp.is_none_or(|ms| marker.is_some_and(|read| read.covers(left.end, ms))) {
                 break;
             }
-            let is_said =
-                msg.sender_id != user && !ChatText::parse(msg.content.text()).text.is_empty();
+            let is_said = msg.sender_id != user && !msg.post().text().is_empty();
             let details = self.0.messages.details(room_id, left.end)?;
             if is_said && details.only_in_thread().is_none() && !details.imported {
                 return Ok(Some(left.end));
@@ -153,9 +152,9 @@ impl<'a> Overview<'a> {
         is_personal: bool,
         language: &Language,
     ) -> Read<(Notification, Option<String>)> {
-        let (content, wording) = (msg.content.text(), Wording { people: &self.0.people, language });
+        let (content, wording) = (msg.post(), Wording { people: &self.0.people, language });
         let mut quoted = wording.summary_of(&Quotations(self.0).seen_by(user, msg)?.quoted);
-        let text = match quoted.take_if(|_| is_bare_forward(content)) {
+        let text = match quoted.take_if(|_| content.is_bare_forward()) {
             Some(quoted) => {
                 language.translate("Forwarded: {{quotation}}", &[("quotation", &quoted)])
             }
@@ -178,8 +177,8 @@ impl<'a> Overview<'a> {
         index: Index,
         is_personal: bool,
     ) -> Notification {
-        let said = ChatText::parse(msg.content.text());
-        let text = said.action().unwrap_or(said.text.into());
+        let said = msg.post();
+        let text = said.action().unwrap_or(said.text().into());
         let name = self.0.people.account(&msg.sender_id).map(|it| &it.display_name);
         let is_private =
             partners(&msg.room_id).is_some() || self.0.rooms.group_members(&msg.room_id).is_some();

@@ -2,13 +2,13 @@
 //!
 //! Pages and servers store some notices in English. `web/chat/messages/notices.js` translates the same ones for the page.
 
-use crate::domain::content::notice::Notice;
-use crate::domain::content::quotation::{FORWARDED, Quoted};
-use crate::domain::content::reach::{Missed, Why};
 use crate::domain::formatting::unformatted;
 use crate::domain::markup::plain::{Names, plain};
 use crate::domain::mentions::exact::{END, SPACE};
-use crate::domain::{ChatText, TextKind};
+use crate::protocol::content::notice::Notice;
+use crate::protocol::content::quotation::{FORWARDED, Quoted};
+use crate::protocol::content::reach::{Missed, Why};
+use crate::protocol::{Post, TextKind};
 use crate::server::chat_state::People;
 use crate::system::languages::{Language, isolated};
 
@@ -34,28 +34,29 @@ pub(crate) struct Wording<'a> {
 }
 
 impl Wording<'_> {
-    /// The beginning of the CHAT with this `content`.
-    pub(crate) fn text_of(self, content: &str) -> String {
-        let (said, language) = (ChatText::parse(content), self.language);
-        let text = &said.text[..said.text.floor_char_boundary(READ_BYTES_MAX)];
+    /// The beginning of `said`.
+    pub(crate) fn text_of(self, said: &Post) -> String {
+        let language = self.language;
+        let text = &said.text()[..said.text().floor_char_boundary(READ_BYTES_MAX)];
         let words = plain(&unformatted(text), self.people).replace(END, "").replace(SPACE, " ");
-        let tag = |names: &[&str]| said.client_tags().find(|(name, _)| names.contains(name));
-        if said.kind == TextKind::Topic && words.is_empty() {
+
+        if said.kind() == TextKind::Topic && words.is_empty() {
             language.translate("removed the topic", &[])
-        } else if said.kind == TextKind::Topic {
+        } else if said.kind() == TextKind::Topic {
             language.translate("set the topic: {{topic}}", &[("topic", &words)])
-        } else if text.is_empty() && said.kind != TextKind::Action && !said.tags.is_empty() {
-            match tag(&["+draft/react", "+react"]) {
-                Some((_, emoji)) => language.translate("reacted: {{emoji}}", &[("emoji", emoji)]),
+        } else if text.is_empty() && said.kind() != TextKind::Action && said.has_tags() {
+            match said.reaction() {
+                Some(emoji) => language.translate("reacted: {{emoji}}", &[("emoji", emoji)]),
                 None => language.translate("sent something that only some IRC clients show", &[]),
             }
         } else if text == FORWARDED {
             language.translate("(forwarded message)", &[])
         } else {
-            let reminder = tag(&[ChatText::REMINDER]).and_then(|_| match Notice::of(&said) {
-                Some(notice) => self.notice(&notice, &words),
-                None => self.reminder(&words),
-            });
+            let reminder =
+                said.is_reminder().then_some(said.notice()).and_then(|notice| match notice {
+                    Some(notice) => self.notice(notice, &words),
+                    None => self.reminder(&words),
+                });
             reminder.or_else(|| self.call(&words)).unwrap_or_else(|| self.with_authors(&words))
         }
     }

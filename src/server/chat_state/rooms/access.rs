@@ -9,55 +9,18 @@
 //! A room without a list is public and open. A room that a user may not read appears in no list, status or search of that
 //! user. A *restricted guest* reads only the rooms of which it is a member, public or not.
 
-use std::collections::BTreeSet;
-
-use serde::{Deserialize, Serialize};
-
-use super::lasting::About;
 use super::members::{MemberNames, Rank};
 use super::membership::MemberChange;
 use super::{Rooms, old_lists};
-use crate::domain::content::import::Readers;
-use crate::domain::content::{AccessChange, ListedRoom, Notify};
 use crate::domain::ids::partners;
+use crate::protocol::content::import::Readers;
+use crate::protocol::content::{AccessChange, ListedRoom, Notify};
+pub use crate::protocol::entry::rooms::Access;
+pub(crate) use crate::protocol::entry::rooms::Writers;
 use crate::server::chat_state::SharedMap;
 use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Now, Rights, RoomEditor};
-
-/// Who may write in a room, among those who may read it.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Writers {
-    #[default]
-    Readers,
-    Invited,
-    Nobody,
-}
-
-/// The access list of a room.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[expect(clippy::struct_excessive_bools, reason = "independent fields on the disk")]
-pub struct Access {
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_private: bool,
-    #[serde(default)]
-    pub(crate) writers: Writers,
-    /// While it is archived: whether it was read-only before, and will be so again.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) stays_read_only: bool,
-    /// One of the [old lists](super::old_lists).
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) invited: BTreeSet<String>,
-    /// Whether a CREATE has made the room. Then the first user who joins it does not become its moderator.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_created: bool,
-    /// Whether it is a [group](super::invitations).
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_group: bool,
-    #[serde(default, skip_serializing_if = "About::is_empty")]
-    pub(crate) about: About,
-}
 
 /// The access lists by room.
 pub(crate) type AccessLists = SharedMap<Access>;

@@ -9,12 +9,13 @@ use super::access::Access;
 use super::members::{Member, Rank};
 use super::membership::MemberChange;
 use super::{RoomRules, Rooms};
-use crate::domain::content::{InboxItem, Invite, Reason, Role, Rule};
+use crate::domain::Index;
 use crate::domain::ids::Name;
-use crate::domain::{Index, Message};
+use crate::protocol::content::{InboxItem, Invite, Reason, Role, Rule};
+use crate::protocol::{Change, Entry, Message};
 use crate::server::chat_state::sites::Sites;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
-use crate::server::chat_state::{Decoded, Denial, Noted, Now, Rights, RoomEditor};
+use crate::server::chat_state::{Denial, Noted, Now, Rights, RoomEditor};
 
 const ADMIT: MemberChange = MemberChange::Admit(Rank::Invited);
 
@@ -34,9 +35,9 @@ impl Rooms {
 
 impl RoomEditor<'_> {
     /// Applies a CREATE.
-    pub(crate) fn create(&mut self, entry: &Decoded, id: &str) -> Noted {
+    pub(crate) fn create(&mut self, entry: &Entry, id: &str) -> Noted {
         self.people.must_be(Role::Member, id)?;
-        let members = entry.members();
+        let members = members_of_entry(entry);
         members.iter().try_for_each(|user| self.rights().must_be_invitable(user))?;
 
         if entry.room_id.is_empty() {
@@ -139,12 +140,7 @@ impl RoomEditor<'_> {
 
 impl Rights<'_> {
     /// The name for the new group that the CREATE `entry` asks for.
-    pub(crate) fn free_group_name(
-        self,
-        sites: &Sites,
-        now: Now,
-        entry: &Decoded,
-    ) -> Option<String> {
+    pub(crate) fn free_group_name(self, sites: &Sites, now: Now, entry: &Entry) -> Option<String> {
         (sites.first_group_number(now, entry)..=Index::MAX)
             .map(|it| format!("group-{it}"))
             .find(|it| self.is_unused(it))
@@ -159,4 +155,10 @@ impl Rights<'_> {
             Ok(())
         }
     }
+}
+
+/// The sender of a CREATE, and the accounts that it names.
+pub(crate) fn members_of_entry(entry: &Entry) -> BTreeSet<String> {
+    let named = if let Change::Create(create) = entry.change() { &*create.members } else { &[] };
+    members_of(&entry.sender_id, named)
 }

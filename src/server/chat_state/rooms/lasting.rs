@@ -5,33 +5,18 @@
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
-use serde::{Deserialize, Serialize};
-
 use super::access::{Access, Writers};
 use super::membership::MemberChange;
 use super::{Rooms, old_lists};
-use crate::domain::Message;
-use crate::domain::content::Role;
-use crate::domain::content::membership::RoomChange;
+use crate::protocol::Message;
+use crate::protocol::content::Role;
+use crate::protocol::content::membership::RoomChange;
+pub(crate) use crate::protocol::entry::rooms::About;
 use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5};
 use crate::server::chat_state::{Denial, Noted, Rights, RoomEditor};
 
 const FORMER_TITLES_MAX: usize = 5;
-
-/// What a room says about itself.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct About {
-    /// Empty if the room is shown by its name.
-    pub(crate) title: String,
-    pub(crate) description: String,
-    /// Whether new accounts become members, while the room is public and not archived.
-    pub(crate) is_default: bool,
-    /// Its last titles as a private room. A program that still uses one must not make a public room by that.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) former: Vec<String>,
-}
 
 impl About {
     fn rename(&mut self, title: String, remembers: bool) {

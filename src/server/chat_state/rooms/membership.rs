@@ -5,10 +5,11 @@
 use super::access_index::Property;
 use super::members::{Member, Rank};
 use super::old_lists;
-use crate::domain::content::audit::{Act, Record};
-use crate::domain::content::{Follow, Role};
+use crate::domain::Index;
 use crate::domain::ids::partners;
-use crate::domain::{Index, Message};
+use crate::protocol::Message;
+use crate::protocol::content::audit::{Act, Record};
+use crate::protocol::content::{Follow, Role};
 use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Account, Denial, Noted, RoomEditor, Tag};

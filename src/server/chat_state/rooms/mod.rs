@@ -14,7 +14,7 @@ use self::members::Members;
 use self::removals::Removal;
 use self::rules::Verdicts;
 use crate::domain::Index;
-use crate::domain::content::{Rule, Topic};
+use crate::protocol::content::{Rule, Topic};
 use crate::server::chat_state::SharedTable;
 
 pub(super) mod access;

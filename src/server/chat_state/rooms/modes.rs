@@ -3,9 +3,10 @@
 use super::members::Rank;
 use super::membership::MemberChange;
 use super::{RoomRules, old_lists};
-use crate::domain::content::{Entrance, Mode, ModeChange, Topic};
+use crate::domain::Index;
 use crate::domain::ids::Name;
-use crate::domain::{Index, Message};
+use crate::protocol::Message;
+use crate::protocol::content::{Entrance, Mode, ModeChange, Topic};
 use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;

@@ -12,7 +12,7 @@ use super::access::{Access, Writers};
 use super::access_index::Property;
 use super::members::{Member, MemberNames, Rank};
 use super::membership::MemberChange;
-use crate::domain::Message;
+use crate::protocol::Message;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Rights, RoomEditor};
 

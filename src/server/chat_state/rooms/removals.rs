@@ -8,9 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use super::membership::MemberChange;
 use super::old_lists;
-use crate::domain::content::{Kick, Rule};
+use crate::domain::Index;
 use crate::domain::ids::Name;
-use crate::domain::{Index, Message};
+use crate::protocol::Message;
+use crate::protocol::content::{Kick, Rule};
 use crate::server::chat_state::{Denial, Noted, Rights, RoomEditor};
 
 /// The most removed users that are known of a room. The earliest one makes room for another.

@@ -6,8 +6,8 @@ use parking_lot::Mutex;
 
 use super::RoomRules;
 use crate::domain::Index;
-use crate::domain::content::{Role, Rule, matches_mask};
 use crate::domain::ids::Name;
+use crate::protocol::content::{Role, Rule, matches_mask};
 use crate::server::chat_state::{Denial, Rights};
 
 /// The most rules of a room.

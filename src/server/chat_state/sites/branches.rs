@@ -16,19 +16,13 @@ use super::dropped::Tail;
 use super::rows::{Body, Row, RowMarks};
 use super::views::{Mirror, Stamps};
 use super::{Sites, Stamp};
-use crate::domain::content::{Cause, Reaction};
-use crate::domain::{ChatText, Index, Kind, Message};
+use crate::domain::Index;
+use crate::protocol::Message;
+use crate::protocol::content::{Cause, Reaction};
+pub(crate) use crate::protocol::sites::changes::{Identity, Stray};
 use crate::server::chat_state::messages::details::Details;
 use crate::server::chat_state::store::{Key, MessageStore, Read};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_7, V0_9};
-
-/// Names a message on any branch.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Identity {
-    sender: String,
-    session: Option<String>,
-    id: String,
-}
 
 impl From<&Message> for Identity {
     fn from(msg: &Message) -> Self {
@@ -38,16 +32,6 @@ impl From<&Message> for Identity {
             id: msg.message_id.clone(),
         }
     }
-}
-
-/// A row that only a mirror has.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Stray {
-    /// The last row that both branches have.
-    pub(crate) base: Stamp,
-    pub(crate) row: Row,
-    /// The message that the row names.
-    pub(crate) about: Option<Identity>,
 }
 
 /// What a mirror has left of another branch of a room.
@@ -190,7 +174,7 @@ impl Mirror<'_> {
             self.sites.begin_epoch(self.now, 0);
         }
         let target = self.messages.message(room_id, row.target).expect("the entry was prepared");
-        match (row.body, target.as_ref().filter(|it| it.kind() == Kind::Chat)) {
+        match (row.body, target.as_ref().filter(|it| it.is_chat())) {
             _ if !self.sites.directory.is_own(&Class::Room.of(room_id)) => {}
             (Body::Said { msg, is_imported, marks, mut files, .. }, _) => {
                 files.retain(|it| self.files.is_reserved(it));
@@ -213,8 +197,7 @@ impl Mirror<'_> {
             (Body::Changed { cause: None, marks, files, .. }, Some(said)) => {
                 let details = self.messages.details(room_id, row.target);
                 let mut present = RowMarks::from(details.expect("it is in the same row"));
-                let (card, text) =
-                    (marks.extras.link_preview, ChatText::parse(said.content.text()).text);
+                let (card, text) = (marks.extras.link_preview, said.post().text());
                 let fits = card
                     .as_ref()
                     .is_none_or(|card| self.now.has_rules(V0_9) && card.is_linked_in(text));
@@ -304,7 +287,7 @@ impl Mirror<'_> {
         let Some(abandoned) = self.sites.abandoned.get_mut(&msg.room_id) else { return };
         let (seq, identity) = (self.now.index, Identity::from(msg));
         for (_, user) in abandoned.saved.extract_if(.., |it| it.0 == identity).collect::<Vec<_>>() {
-            if msg.kind() == Kind::Chat && self.people.has_account(&user) {
+            if msg.is_chat() && self.people.has_account(&user) {
                 _ = self.edit_messages().edit_marks().save(&user, &msg.room_id, seq);
             }
         }

@@ -5,14 +5,14 @@ use super::directory::{Class, Subject, Value};
 use super::standing::Standing;
 use super::views::Router;
 use super::withdrawal::Withdrawal;
-use crate::domain::content::{AccountContent, Entrance, Invite, Role};
 use crate::domain::ids::partners;
-use crate::domain::raft_content::Erase;
-use crate::domain::refusal_text::sentence;
-use crate::domain::{Cause, Kind, Message};
+use crate::domain::sentence::sentence;
+use crate::protocol::content::raft::Erase;
+use crate::protocol::content::{AccountContent, Entrance, Invite, Role};
+use crate::protocol::{Cause, Change, Entry, Message, RecordType};
 use crate::server::chat_state::people::accounts::AccountEntry;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_6, V0_8, V0_9};
-use crate::server::chat_state::{Change, Decoded, Denial, Effect, ReplicatedStorage};
+use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
 
 use super::routing::{ELSEWHERE, Route, is_talk, leaves};
 
@@ -23,7 +23,7 @@ const REMOVAL_WAITS: Denial = Denial::SiteBecause((
 
 impl ReplicatedStorage {
     /// Whether a removal in the outbox would undo `entry`, if that were carried out now.
-    pub(super) fn overtakes_removal(&self, entry: &Decoded) -> bool {
+    pub(super) fn overtakes_removal(&self, entry: &Entry) -> bool {
         let is_repeat = |(session, message_id)| self.people.contains(session, message_id);
         self.now.has_rules(V0_8)
             && self.sites.would_undo(entry, entry.change())
@@ -31,7 +31,7 @@ impl ReplicatedStorage {
     }
 
     /// Applies an entry of this site's own clients or servers.
-    pub(super) fn route_own(&mut self, entry: &Decoded, before_ms: u64) -> Effect {
+    pub(super) fn route_own(&mut self, entry: &Entry, before_ms: u64) -> Effect {
         if let Err(denial) = Router(self).check_moving(entry) {
             return Effect::Refused(denial);
         }
@@ -52,7 +52,7 @@ impl ReplicatedStorage {
         if self.sites.directory.home(&subject).is_none() {
             // A room that is not made gets no home.
             if self.sites.has_rules(V0_5)
-                && matches!(entry.kind(), Kind::Room | Kind::Create)
+                && matches!(entry.record_type(), RecordType::Room | RecordType::Create)
                 && !leaves(entry)
                 && let Some(Err(denial)) =
                     entry.session.as_ref().map(|it| self.people.must_be(Role::Member, it))
@@ -83,7 +83,7 @@ impl ReplicatedStorage {
     }
 
     /// Whether an invitation has reached its room's home, but needs the invited person's site by now, as after its sender's demotion.
-    fn has_missed_its_route(&self, subject: &Subject, entry: &Decoded) -> bool {
+    fn has_missed_its_route(&self, subject: &Subject, entry: &Entry) -> bool {
         let Change::Invite(Invite { user, remove: false }) = entry.change() else { return false };
         self.now.has_rules(V0_9)
             && subject.class == Class::Room
@@ -92,7 +92,7 @@ impl ReplicatedStorage {
     }
 
     /// Carries out `entry` as the home of `subject`.
-    pub(super) fn decide(&mut self, subject: &Subject, entry: &Decoded, before_ms: u64) -> Effect {
+    pub(super) fn decide(&mut self, subject: &Subject, entry: &Entry, before_ms: u64) -> Effect {
         if self.has_missed_its_route(subject, entry) {
             return Effect::Refused(Denial::Overtaken);
         }
@@ -115,7 +115,7 @@ impl ReplicatedStorage {
         effect
     }
 
-    fn decide_locally(&mut self, entry: &Decoded, before_ms: u64) -> Effect {
+    fn decide_locally(&mut self, entry: &Entry, before_ms: u64) -> Effect {
         let (room_id, change) = (&entry.room_id, entry.change());
         let founds_room =
             matches!(change, Change::JoinRoom(entrance) if entrance.unused_at.is_some());
@@ -131,7 +131,11 @@ impl ReplicatedStorage {
         } else {
             Vec::new()
         };
-        let last = if entry.kind() == Kind::Erase { self.stamps().last_stamp(room_id) } else { 0 };
+        let last = if entry.record_type() == RecordType::Erase {
+            self.stamps().last_stamp(room_id)
+        } else {
+            0
+        };
         let effect = self.carry_out(entry, before_ms);
         hooked.iter().for_each(|room_id| self.publisher().publish_room(room_id, None));
         self.publish_local(entry, effect, last);
@@ -141,7 +145,7 @@ impl ReplicatedStorage {
     /// Updates the records that other sites have of what `entry` has changed here. Before an ERASE, its room ended with the stamp `last`.
     #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
     #[deny(clippy::wildcard_enum_match_arm)]
-    fn publish_local(&mut self, entry: &Decoded, effect: Effect, last: Stamp) {
+    fn publish_local(&mut self, entry: &Entry, effect: Effect, last: Stamp) {
         use Change as C;
         let (room_id, is_news) = (&entry.room_id, effect == Effect::Noted);
         match entry.change() {
@@ -183,14 +187,14 @@ impl ReplicatedStorage {
 
     /// The same for an unreadable entry. A record may be out of date for other reasons, so all versions must update it at the same entries.
     fn publish_unreadable(&mut self, entry: &Message, last: Stamp) {
-        let kind = entry.kind();
-        if matches!(kind, Kind::Away | Kind::Profile | Kind::ClientJoin)
-            || matches!(kind, Kind::Login | Kind::Account) && self.sites.has_rules(V0_5)
+        let kind = entry.record_type();
+        if matches!(kind, RecordType::Away | RecordType::Profile | RecordType::ClientJoin)
+            || matches!(kind, RecordType::Login | RecordType::Account) && self.sites.has_rules(V0_5)
         {
             self.publisher().publish_person(&entry.sender_id);
-        } else if kind == Kind::Forget {
+        } else if kind == RecordType::Forget {
             self.publisher().publish_all();
-        } else if kind == Kind::Erase {
+        } else if kind == RecordType::Erase {
             self.mirror().keep_row_local(&entry.room_id, last);
         }
     }

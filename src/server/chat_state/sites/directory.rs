@@ -10,48 +10,21 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::grants::Grants;
-use super::lineage::Lineage;
-use super::moves::Tenure;
-use super::people::Person;
-use super::rooms::{Audience, Rules};
 use super::standing::{Site, Standing};
 use super::views::{Publisher, Stamps};
 use super::{Notice, Sites, Stamp, epochs};
-use crate::domain::Kind;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::ids::partners;
+use crate::protocol::Event;
+pub(crate) use crate::protocol::sites::directory::{Class, Record, Subject, Value};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7, V0_8};
-
-/// What a subject is. Each needs only those before it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display, strum::EnumString)]
-#[strum(serialize_all = "snake_case")]
-pub(crate) enum Class {
-    Site,
-    /// The name of the team. Its home is the first site.
-    Team,
-    Person,
-    /// Which sites store a room.
-    Room,
-    /// Its access list, title and rules. Only those sites have them.
-    Rules,
-    /// Its history, which is no record.
-    Rows,
-}
 
 impl Class {
     pub(crate) fn of(self, name: &str) -> Subject {
         Subject { class: self, name: name.into() }
     }
-}
-
-/// Something that has a home and a version. Written like `room:lobby`.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(into = "String", try_from = "String")]
-pub(crate) struct Subject {
-    pub(crate) class: Class,
-    pub(crate) name: String,
 }
 
 impl From<Subject> for String {
@@ -67,35 +40,6 @@ impl TryFrom<String> for Subject {
         let (class, name) = text.split_once(':').unwrap_or_default();
         Ok(class.parse::<Class>()?.of(name))
     }
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Record {
-    pub(crate) home: String,
-    pub(crate) version: Stamp,
-    pub(crate) value: Value,
-    /// `None` under the rules of version 0.4.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) lineage: Option<Lineage>,
-    #[serde(default, skip_serializing_if = "Tenure::is_first")]
-    pub(crate) tenure: Tenure,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Value {
-    /// The name has a home, which has not used it yet.
-    #[default]
-    Granted,
-    /// A site or an account. Its name is never used again. The home of a removed site is its successor.
-    Removed {
-        is_erased: bool,
-    },
-    Site(Site),
-    Team(String),
-    Person(Box<Person>),
-    Room(Audience),
-    Rules(Box<Rules>),
 }
 
 impl Value {
@@ -406,7 +350,7 @@ impl ReplicatedStorage {
                     super::emoji::emoji_in(name).filter(|_| self.now.has_rules(V0_5)) =>
             {
                 self.files.install_emoji(&self.people, name, emoji, value);
-                self.sites.notify(Notice::AskAgain(Kind::Home));
+                self.sites.notify(Notice::AskAgain(Event::HomeChanged));
             }
             Value::Granted => {}
             Value::Site(site) => {
@@ -423,7 +367,7 @@ impl ReplicatedStorage {
             }
             Value::Team(team) => {
                 self.people.install_team(&self.sites.directory, name, team);
-                self.sites.notify(Notice::AskAgain(Kind::Home));
+                self.sites.notify(Notice::AskAgain(Event::HomeChanged));
             }
         }
         let Some(former) = former.filter(|_| subject.class < Class::Rules) else { return };

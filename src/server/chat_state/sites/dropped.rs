@@ -10,13 +10,11 @@ use serde::{Deserialize, Serialize};
 use super::Stamp;
 use super::views::Stamps;
 use crate::domain::Index;
+pub(crate) use crate::protocol::sites::changes::Tail;
 use crate::server::chat_state::store::{MessageStore, Read, Seek};
 
 /// How many messages of a room are remembered. A client that is further behind continues with the first of them.
 const MESSAGES_MAX: usize = 200;
-
-/// The index and the stamp of each of a room's last messages, the oldest first.
-pub(crate) type Tail = Vec<(Index, Stamp)>;
 
 /// For each room: the index of the entry that has dropped it last, and its messages before that entry.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use super::directory::{Class, Value};
 use super::references::FileCopy;
 use super::views::Publisher;
-use crate::domain::content::{SharedFile, Upload};
+use crate::protocol::content::{SharedFile, Upload};
 use crate::server::chat_state::People;
 use crate::server::chat_state::files::Files;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;

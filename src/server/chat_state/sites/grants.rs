@@ -5,22 +5,13 @@
 
 use std::cmp::Reverse;
 
-use serde::{Deserialize, Serialize};
-
 use super::Stamp;
+pub(crate) use crate::protocol::sites::directory::{Grants, Reader};
 use crate::server::chat_state::Access;
 use crate::server::chat_state::rooms::Rooms;
 
 /// How many grants a room's record has.
 const GRANTS_MAX: usize = 200;
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-enum Reader {
-    /// The room was made public.
-    Everybody,
-    Invited(String),
-}
 
 impl Reader {
     fn is_in(&self, access: Option<&Access>) -> bool {
@@ -31,12 +22,8 @@ impl Reader {
     }
 }
 
-/// The newest readers of a room, each with the stamp of the last row before its grant.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(super) struct Grants(Vec<(Reader, Stamp)>);
-
 impl Grants {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 

@@ -5,36 +5,18 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
-
 use super::directory::Subject;
 use super::outbox::{RemoteRequest, rights_of, session_of};
 use super::references::FileCopy;
 use super::standing::Standing;
 use super::withdrawal::Withdrawal;
 use super::{Notice, Stamp};
-use crate::domain::Kind;
-use crate::server::chat_state::{Decoded, Denial, Effect, ReplicatedStorage};
+use crate::protocol::Entry;
+pub(crate) use crate::protocol::sites::changes::{Intake, Taken};
+use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
 
 /// The most epochs of a sender that are remembered for a subject.
 const EPOCHS_MAX: usize = 16;
-
-/// What a home has taken, by site and subject.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Intake(BTreeMap<String, BTreeMap<Subject, Taken>>);
-
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-struct Taken {
-    /// The last number under the rules of 0.4.
-    last: Stamp,
-    refusals: BTreeMap<Stamp, Denial>,
-    /// The numbers whose outcome the sender may lack, each with its epoch.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    recent: BTreeMap<Stamp, Stamp>,
-    /// The others: the first and the last number of each epoch.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    earlier: Vec<(Stamp, Stamp)>,
-}
 
 impl Intake {
     /// What has become of the entry `number` of `site`; `None` if it was not taken.
@@ -96,7 +78,11 @@ impl ReplicatedStorage {
             return;
         }
         let extras = extras.clone().known_to(self.now.rules.since());
-        let entry = extras.with_picture(FileCopy::picture_among(files)).attach(entry.clone());
+        let (extras, mut entry) =
+            (extras.with_picture(FileCopy::picture_among(files)), entry.clone());
+        if entry.is_chat() {
+            entry.content = entry.post().clone().with_extras(&extras).into();
+        }
         let (written_ms, entry) = (entry.timestamp, self.now.stamp(entry));
         let effect = if seen.is_some_and(|it| it < self.stamps().version(&rights_of(subject)))
             || self.overtakes_removal(&entry)
@@ -113,15 +99,15 @@ impl ReplicatedStorage {
     pub(super) fn decide_for_sender(
         &mut self,
         subject: &Subject,
-        entry: &Decoded,
+        entry: &Entry,
         written_ms: Option<u64>,
         is_firm: bool,
     ) -> Effect {
         let (user, now_ms) = (&*entry.sender_id, self.now.ms);
         let Some(id) = session_of(entry) else { return self.decide(subject, entry, now_ms) };
         // A former home may have stored it.
-        let is_stored = entry.kind() == Kind::Chat
-            && self.stamps().last_with_id(entry, &entry.message_id).is_some();
+        let is_stored =
+            entry.is_chat() && self.stamps().last_with_id(entry, &entry.message_id).is_some();
         let effect = if self.people.account(user).is_none_or(|it| it.is_disabled) {
             Effect::Refused(Denial::NotAllowed)
         } else if is_stored {

@@ -14,11 +14,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 
 use super::Stamp;
 use super::directory::{Record, Value};
+pub(crate) use crate::protocol::sites::directory::Lineage;
 
 /// The most epochs that a record lists. All before the first of them count as its past.
 const EPOCHS_MAX: usize = 64;
@@ -35,20 +35,6 @@ const STRICTNESS: [&str; 5] = ["moderator", "member", "guest", "invited", "nobod
 /// The names that lead to a field. A member of a set ends with an empty name, and its own text.
 type Path = Vec<String>;
 type Fields = BTreeMap<Path, Json>;
-
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Lineage {
-    /// The last version under the rules of 0.4. It has set the fields without a stamp.
-    base: Stamp,
-    /// The stamp of its first value. Two branches may have given one name to different rooms.
-    born: Stamp,
-    /// The first stamp of each epoch, and that of the last change in it.
-    past: Vec<(Stamp, Stamp)>,
-    /// By the checksum of a field's path.
-    changed: BTreeMap<String, Stamp>,
-    /// The last removals of rights.
-    removed: BTreeSet<(Stamp, String)>,
-}
 
 fn key_of(path: &Path) -> String {
     format!("{:x}", crc32fast::hash(path.join("\n").as_bytes()))

@@ -6,7 +6,7 @@
 use super::Sites;
 use super::directory::Class;
 use super::rooms::Rules;
-use crate::domain::Message;
+use crate::protocol::Message;
 use crate::server::chat_state::rooms::members::{Member, Members, Rank};
 use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::rooms::old_lists;

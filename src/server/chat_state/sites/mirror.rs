@@ -8,16 +8,17 @@ use super::directory::Class;
 use super::references::{FileCopy, chat_with_references};
 use super::rows::{Body, Row, RowMarks};
 use super::views::Mirror;
-use crate::domain::content::extras::Extras;
-use crate::domain::content::{Cause, Edit, InboxItem, TopicChange};
+use crate::domain::Index;
 use crate::domain::mentions::CHANNEL;
-use crate::domain::{ChatText, Content, Index, Kind, Message, TextKind};
+use crate::protocol::content::extras::Extras;
+use crate::protocol::content::{Cause, Edit, InboxItem, TopicChange};
+use crate::protocol::{Content, Entry, Message, RecordType, TextKind};
 use crate::server::chat_state::files::Owner;
 use crate::server::chat_state::marks::notes::ALL_ROOMS;
 use crate::server::chat_state::messages::details::{Details, Origin};
 use crate::server::chat_state::store::{Item, MessageStore};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7, V0_9};
-use crate::server::chat_state::{Decoded, Effect, ReplicatedStorage};
+use crate::server::chat_state::{Effect, ReplicatedStorage};
 use crate::server::planted::ChatFault;
 
 const PREPARED: &str = "the entry was prepared";
@@ -63,12 +64,12 @@ impl Mirror<'_> {
 
         // Its sender was erased here while it was on its way.
         if self.sites.directory.is_erased(&msg.sender_id) {
-            msg.set(Kind::Delete, Content::Empty);
+            msg.content = Content::empty(RecordType::Delete);
             self.messages.unpin(&msg.room_id, seq);
         }
         self.save_again(&msg);
-        match msg.kind() {
-            Kind::Chat => {
+        match msg.record_type() {
+            RecordType::Chat => {
                 files.iter().for_each(|it| {
                     self.files.give_file(it, Owner::Message(msg.room_id.clone(), seq));
                 });
@@ -83,7 +84,7 @@ impl Mirror<'_> {
                     details,
                 );
             }
-            Kind::Delete => {
+            RecordType::Delete => {
                 self.messages
                     .append_tombstone(&msg, &Details { thread: target, ..details.of_tombstone() });
             }
@@ -91,8 +92,8 @@ impl Mirror<'_> {
         }
     }
 
-    fn store_copy(&mut self, msg: Decoded, ms: u64, mut details: Details) {
-        let (seq, text) = (self.now.index, ChatText::parse(msg.content.text()));
+    fn store_copy(&mut self, msg: Entry, ms: u64, mut details: Details) {
+        let (seq, text) = (self.now.index, msg.post());
         let thread = self.edit_messages().join_thread(&msg, seq, ms);
         (details.thread, details.in_room) =
             thread.as_ref().map_or((None, false), |it| (Some(it.root), it.in_room));
@@ -105,13 +106,13 @@ impl Mirror<'_> {
             return self.sites.notify(Notice::OldMessage(msg));
         }
         self.messages.store_with(seq, &msg, ms, &details);
-        if text.kind == TextKind::Topic {
-            let topic = Message::of(Kind::Topic, &*msg.sender_id)
+        if text.kind() == TextKind::Topic {
+            let topic = Message::of(RecordType::Topic, &*msg.sender_id)
                 .in_room(&msg.room_id)
                 .with_id(&msg.message_id);
             let topic = Message {
                 session: msg.session.clone(),
-                ..topic.with_content(&TopicChange { text: text.text.into() })
+                ..topic.with_content(&TopicChange { text: text.text().into() })
             };
             return self.sites.notify(Notice::Like(self.now.stamp(topic), Effect::Noted));
         }
@@ -200,16 +201,16 @@ impl Mirror<'_> {
         row: Details,
     ) {
         let (room_id, index) = (&said.room_id, said.seq.unwrap_or_default());
-        if said.kind() == Kind::Chat {
+        if said.is_chat() {
             let mut known = self.messages.details(room_id, index).expect(PREPARED);
             let grouped = std::mem::take(&mut known.grouped);
             let may_add = cause.is_none() && self.now.has_rules(V0_9);
             marks.extras =
                 self.with_own_card(said, &mut known, marks.extras, may_add.then_some(files));
             let details = self.marked((room_id, index), known, marks);
-            let (old, mut new) = (ChatText::parse(said.content.text()), said.clone());
-            if let Some(text) = text.as_ref().filter(|it| *it != old.text) {
-                new.content = ChatText { text, ..old }.to_string().as_str().into();
+            let (old, mut new) = (said.post(), said.clone());
+            if let Some(text) = text.as_ref().filter(|it| *it != old.text()) {
+                new.content = old.with_text(text).into();
                 let former = [self.people.mentioned_in(said), grouped].concat();
                 self.edit_messages().edit_marks().mention_by_edit(&new, &former, &details);
             }
@@ -221,9 +222,7 @@ impl Mirror<'_> {
             self.now.index,
             &Details { is_erased: cause.is_none(), cause, ..row },
         );
-        let edit = Message::of(Kind::Edit, "")
-            .in_room(room_id)
-            .with_content(&Edit { index, text: String::new() });
+        let edit = Message::entry("", &Edit { index, text: String::new() }).in_room(room_id);
         self.sites.notify(Notice::Like(self.now.stamp(edit), Effect::Noted));
     }
 
@@ -236,7 +235,7 @@ impl Mirror<'_> {
         self.messages.revise_change(room_id, seq, details);
         self.edit_messages().forget_deleted(room_id, of);
         self.sites.notify(Notice::Like(
-            self.now.stamp(Message::of(Kind::Delete, "").in_room(room_id)),
+            self.now.stamp(Message::of(RecordType::Delete, "").in_room(room_id)),
             Effect::Deleted(of),
         ));
     }

@@ -31,25 +31,23 @@
 //! The module `sites` of the [engine](crate::server::replicated_log) does the talking.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use self::branches::{Branches, Stray};
-use self::directory::{Directory, Record, Subject};
-use self::dropped::{DroppedCopies, Tail};
+use self::branches::Branches;
+use self::directory::{Directory, Subject};
+use self::dropped::DroppedCopies;
 use self::epochs::Epochs;
 use self::intake::Intake;
-use self::outbox::{Outbox, RemoteRequest};
-use self::parcel::Parcel;
+use self::outbox::Outbox;
 use self::readings::Readings;
-use self::references::FileCopy;
-use self::rows::Row;
-use self::standing::{Standing, Turn};
+use self::standing::Standing;
 use super::store::{MessageStore, Needs, Read};
 use super::upgrade::RulesVersion;
-use super::{Decoded, Denial, Effect, Now, ReplicatedStorage};
-use crate::domain::{Index, Kind, Message};
+use super::{Denial, Effect, Now, ReplicatedStorage};
+use crate::domain::Index;
+pub(crate) use crate::protocol::sites::changes::{Change, SiteEntry, Stamp};
+use crate::protocol::{Entry, Event, Message, RecordType};
 
 pub(crate) mod branches;
 mod deciding;
@@ -77,9 +75,6 @@ pub(crate) mod standing;
 pub(crate) mod survey;
 pub(crate) mod views;
 mod withdrawal;
-
-/// A number that means the same at all sites: the version of a record, or the name of a row or a request. See [`Epochs`].
-pub(crate) type Stamp = u64;
 
 /// What a site knows of itself and of the others.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -136,78 +131,31 @@ pub(crate) struct Untold {
 #[derive(Clone, Debug)]
 pub(crate) enum Notice {
     /// The same as for this entry with this effect.
-    Like(Decoded, Effect),
+    Like(Entry, Effect),
     /// A message that notifies nobody.
-    OldMessage(Decoded),
+    OldMessage(Entry),
     /// The entry with this number has left the outbox.
-    Finished(Stamp, Decoded, Effect),
+    Finished(Stamp, Entry, Effect),
     /// The rights in a room may have changed.
     Rights(String),
-    /// The answer to a question of this type has changed.
-    AskAgain(Kind),
-}
-
-/// The content of a SITE entry.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct SiteEntry {
-    pub(crate) change: Change,
-}
-
-/// What a SITE entry does. Each may be repeated. Between sites it names rows by stamps, and in a log by indexes.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Change {
-    Record(Subject, Arc<Record>),
-    /// The next row of a room.
-    Row(String, Box<Row>),
-    /// At a home: an entry from the outbox of another site.
-    Request(Box<RemoteRequest>),
-    /// The home has made or refused the entry with this number.
-    Outcome(Subject, Stamp, Option<Denial>),
-    /// The entry with this number can be decided here.
-    Release(Subject, Stamp),
-    /// At the first site: a site wants to be the home of a subject.
-    Claim(Subject, String),
-    /// Gives a number to a file of `user` that the site `source` has.
-    File {
-        user: String,
-        source: String,
-        file: FileCopy,
-    },
-    /// Whether a site can be reached.
-    Reach(String, bool),
-    Turn(Turn),
-    /// At a home: a row from another branch of a room.
-    Adopt(String, Box<Stray>),
-    /// At a mirror whose rows the home has up to `last`: the row to go back to, or none to drop the room.
-    Rewind {
-        room_id: String,
-        last: Stamp,
-        base: Option<(Stamp, Index)>,
-        /// The last messages of a room that is dropped.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        tail: Tail,
-    },
-    /// The next abandoned message of a room, or 0 after the last one.
-    Withdraw(String, Index),
-    /// At the next home of a subject.
-    Parcel(Box<Parcel>),
+    /// The notice that the answer to a question has changed.
+    AskAgain(Event),
 }
 
 impl Change {
     pub(crate) fn into_entry(self) -> Message {
-        Message::of(Kind::Site, "").with_content(&SiteEntry { change: self })
+        Message::entry("", &SiteEntry { change: self })
     }
 }
 
 impl Now {
     /// `msg` with the index and the time of the entry that is being applied.
-    fn stamp(self, msg: Message) -> Decoded {
+    fn stamp(self, msg: Message) -> Entry {
         Message { seq: Some(self.index), timestamp: Some(self.ms), ..msg }.into()
     }
 
     /// The same for an entry that is decoded already.
-    fn restamp(self, entry: &Decoded) -> Decoded {
+    fn restamp(self, entry: &Entry) -> Entry {
         entry.at(Some(self.index), Some(self.ms))
     }
 }
@@ -239,7 +187,7 @@ impl Sites {
     }
 
     /// The entries that the last applied entry has stored on behalf of other sites, or with their consent.
-    pub(super) fn stored_entries(&self) -> impl Iterator<Item = &Decoded> {
+    pub(super) fn stored_entries(&self) -> impl Iterator<Item = &Entry> {
         self.untold.notices.iter().filter_map(|notice| match notice {
             Notice::Like(entry, Effect::Stored) => Some(entry),
             _ => None,
@@ -285,8 +233,8 @@ impl ReplicatedStorage {
     }
 
     /// Carries `entry` out, or lets it wait for its home. `before_ms` is the log time before it.
-    pub(crate) fn route(&mut self, entry: &Decoded, before_ms: u64) -> Effect {
-        let change = if let super::Change::Site(site) = entry.change() {
+    pub(crate) fn route(&mut self, entry: &Entry, before_ms: u64) -> Effect {
+        let change = if let crate::protocol::Change::Site(site) = entry.change() {
             Some(site.change.clone())
         } else {
             None
@@ -330,8 +278,10 @@ impl ReplicatedStorage {
             Change::Claim(subject, site) => self.grant(&subject, site),
             Change::File { user, source, file } => {
                 self.files.reserve_copy(self.now, user, source, file);
-                self.sites
-                    .notify(Notice::Like(Message::of(Kind::FileSynced, "").into(), Effect::Noted));
+                self.sites.notify(Notice::Like(
+                    Message::of(RecordType::FileSynced, "").into(),
+                    Effect::Noted,
+                ));
             }
             Change::Reach(site, is_reached) => {
                 let must_compare = is_reached && self.sites.uncompared.contains(&site);
@@ -340,7 +290,7 @@ impl ReplicatedStorage {
                 }
                 self.sites.unreachable.remove(&site);
                 self.sites.unreachable.extend((!is_reached).then_some((site, self.now.ms)));
-                self.sites.notify(Notice::AskAgain(Kind::Rooms));
+                self.sites.notify(Notice::AskAgain(Event::RoomsChanged));
             }
         }
         Ok(())

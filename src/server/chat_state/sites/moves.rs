@@ -9,16 +9,15 @@
 //! Each step is one entry that changes the subject's record, and the old home makes each [parcel](super::parcel) anew from its state. So a
 //! crash or a cut only delays it. A site that leaves hands over all that it has in this way, and last its own record.
 
-use serde::{Deserialize, Serialize};
-
 use super::directory::{Class, Directory, Record, Subject, Value};
 use super::parcel::Parcel;
 use super::standing::Standing;
 use super::views::Publisher;
 use super::{Notice, Sites};
-use crate::domain::content::audit;
-use crate::domain::refusal_text::sentence;
-use crate::domain::{Cause, Kind};
+use crate::domain::sentence::sentence;
+use crate::protocol::content::audit;
+pub(crate) use crate::protocol::sites::directory::Tenure;
+use crate::protocol::{Cause, Event};
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_6, V0_7};
 use crate::server::chat_state::{Denial, ReplicatedStorage};
@@ -28,19 +27,8 @@ pub(super) const MOVING: Denial = Denial::SiteBecause((
     sentence!("this is moving to another site; try again later"),
 ));
 
-/// Where a subject stands on its way between homes. Any site may write it, and the greater one wins.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Tenure {
-    /// Grows when the subject is frozen, and when it gets a home.
-    number: u64,
-    /// When an operator has last named a next home.
-    pub(super) ordered_ms: u64,
-    next: Option<String>,
-    pub(crate) is_frozen: bool,
-}
-
 impl Tenure {
-    pub(super) fn is_first(&self) -> bool {
+    pub(crate) fn is_first(&self) -> bool {
         *self == Self::default()
     }
 
@@ -188,7 +176,7 @@ impl Publisher<'_> {
     /// The home or the next home of `subject` has changed, so other sites may need its private rooms.
     pub(super) fn follow_tenure(&mut self, subject: &Subject) {
         self.sites.untold.has_moved = true;
-        self.sites.notify(Notice::AskAgain(Kind::Rooms));
+        self.sites.notify(Notice::AskAgain(Event::RoomsChanged));
         match subject.class {
             Class::Site => self.publish_all(),
             _ => self.publish_subject(subject, None),

@@ -10,25 +10,26 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::branches::Identity;
 use super::directory::{Class, Subject};
-use super::references::{FileCopy, index_named_by};
+use super::references::index_named_by;
 use super::routing::{ELSEWHERE, Route, is_talk};
 use super::views::{Router, Stamps};
 use super::withdrawal::Withdrawal;
 use super::{Notice, Stamp};
+use crate::domain::Index;
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::extras::Extras;
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::refusal_text::sentence;
-use crate::domain::{Cause, Index, Kind, Message};
+use crate::domain::sentence::sentence;
+pub(crate) use crate::protocol::sites::changes::RemoteRequest;
+use crate::protocol::stamped_chat::for_readers;
+use crate::protocol::{Cause, Change, Entry, Message, RecordType};
 use crate::server::chat_state::files::HELD;
 use crate::server::chat_state::firing::is_fired;
 use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::store::{Key, MessageStore, Read};
 use crate::server::chat_state::upgrade::NEWEST;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
-use crate::server::chat_state::{Change, Decoded, Denial, Effect, ReplicatedStorage};
+use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
 use crate::server::planted::ChatFault;
 
 /// The most entries that wait for one subject.
@@ -41,50 +42,19 @@ const TIMELY_MS: u64 = 10_000;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Outbox {
     /// By number: the entry, and the version of the rights that it has seen. No queue is empty.
-    pub(crate) queues: BTreeMap<Subject, BTreeMap<Stamp, (Decoded, Stamp)>>,
+    pub(crate) queues: BTreeMap<Subject, BTreeMap<Stamp, (Entry, Stamp)>>,
     bytes: usize,
     /// The numbers of the [firm](super::withdrawal) entries.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) firm: BTreeMap<Stamp, Subject>,
 }
 
-/// An entry on its way to its home.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct RemoteRequest {
-    pub(crate) from: String,
-    pub(crate) subject: Subject,
-    pub(crate) number: Stamp,
-    /// The sender has the outcomes before this number.
-    pub(super) oldest: Stamp,
-    /// If it is a late change of rights: their version that it has seen.
-    pub(super) seen: Option<Stamp>,
-    pub(crate) entry: Message,
-    /// The row that it names, or 0.
-    pub(crate) target: Stamp,
-    pub(crate) files: Vec<FileCopy>,
-    /// The epoch of its number. Version 0.4 lacks this field and the next ones.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) epoch: Option<Stamp>,
-    /// The message of `target`, which the home may have under another stamp.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) about: Option<Identity>,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(super) is_firm: bool,
-    /// Those of a CHAT, or the controls of an EDIT. An older home would show their tags in `entry` to all readers.
-    #[serde(flatten)]
-    pub(super) extras: Extras,
-}
-
 impl Outbox {
-    pub(crate) fn get(&self, subject: &Subject, number: Stamp) -> Option<&Decoded> {
+    pub(crate) fn get(&self, subject: &Subject, number: Stamp) -> Option<&Entry> {
         self.queues.get(subject)?.get(&number).map(|(entry, _)| entry)
     }
 
-    pub(super) fn find(
-        &self,
-        subject: &Subject,
-        is_it: impl Fn(&Decoded) -> bool,
-    ) -> Option<Stamp> {
+    pub(super) fn find(&self, subject: &Subject, is_it: impl Fn(&Entry) -> bool) -> Option<Stamp> {
         self.queues
             .get(subject)?
             .iter()
@@ -94,12 +64,10 @@ impl Outbox {
 
     /// The number of the CHAT that has become `msg` at its home.
     pub(super) fn find_chat(&self, subject: &Subject, msg: &Message) -> Option<Stamp> {
-        self.find(subject, |entry| {
-            entry.kind() == Kind::Chat && entry.duplicate_key() == msg.duplicate_key()
-        })
+        self.find(subject, |entry| entry.is_chat() && entry.duplicate_key() == msg.duplicate_key())
     }
 
-    pub(super) fn remove(&mut self, subject: &Subject, number: Stamp) -> Option<Decoded> {
+    pub(super) fn remove(&mut self, subject: &Subject, number: Stamp) -> Option<Entry> {
         let queue = self.queues.get_mut(subject)?;
         let (entry, _) = queue.remove(&number)?;
         if queue.is_empty() {
@@ -111,7 +79,7 @@ impl Outbox {
 }
 
 fn size_of_waiting(entry: &Message) -> usize {
-    1024 + entry.content.text_or_json().len()
+    1024 + entry.content.as_hashed().1.len()
 }
 
 /// The session of the user who has sent `entry`. An operator has none, and a login has none yet.
@@ -119,12 +87,12 @@ pub(super) fn session_of(entry: &Message) -> Option<&str> {
     entry
         .session
         .as_deref()
-        .filter(|_| !entry.sender_id.is_empty() && entry.kind() != Kind::ClientJoin)
+        .filter(|_| !entry.sender_id.is_empty() && entry.record_type() != RecordType::ClientJoin)
 }
 
 /// Whether its session remembers the id of `entry`, as it does without sites.
 fn is_remembered(entry: &Message) -> bool {
-    entry.kind() == Kind::Chat || entry.rules().since.is_some()
+    entry.is_chat() || !entry.content.is_of_0_2()
 }
 
 /// The record with the rights that an entry about `subject` may change.
@@ -143,11 +111,16 @@ impl Stamps<'_> {
         let (entry, seen) = &self.sites.outbox.queues[subject][&number];
         let is_late = entry.timestamp < Some(now_ms.saturating_sub(TIMELY_MS))
             && matches!(
-                entry.kind(),
-                Kind::Topic | Kind::Mode | Kind::Kick | Kind::Invite | Kind::Room | Kind::Account
+                entry.record_type(),
+                RecordType::Topic
+                    | RecordType::Mode
+                    | RecordType::Kick
+                    | RecordType::Invite
+                    | RecordType::Room
+                    | RecordType::Account
             );
-        let (sent, mut extras) = Extras::detach(entry, NEWEST.since())
-            .unwrap_or_else(|| (Message::clone(entry), Extras::default()));
+        let (sent, mut extras) =
+            (for_readers(entry, NEWEST.since()).into_owned(), entry.post().extras(NEWEST.since()));
         if let Change::Edit(edit) = entry.change() {
             extras.panel.clone_from(&edit.panel);
         }
@@ -187,7 +160,7 @@ impl Stamps<'_> {
 
 impl Router<'_> {
     /// What this site does with an `entry` in the outbox: make it, or refuse it. `None` if that is up to another site.
-    pub(crate) fn verdict(self, subject: &Subject, entry: &Decoded) -> Option<Result<(), Denial>> {
+    pub(crate) fn verdict(self, subject: &Subject, entry: &Entry) -> Option<Result<(), Denial>> {
         match (self.0.sites.directory.home(subject), self.route_of(entry)) {
             (None, _) if self.0.sites.grants_itself(subject, entry) => Some(Ok(())),
             (None, _) => self.0.sites.why_no_writes(subject, false).map(Err),
@@ -197,16 +170,16 @@ impl Router<'_> {
             }
             (_, Route::OnlyHere(_)) => Some(Err(ELSEWHERE)),
             // It was to make an account, which has arrived from another site since.
-            _ => (entry.kind() == Kind::ClientJoin).then_some(Err(ELSEWHERE)),
+            _ => (entry.record_type() == RecordType::ClientJoin).then_some(Err(ELSEWHERE)),
         }
     }
 }
 
 impl ReplicatedStorage {
     /// Puts `entry` into the outbox.
-    pub(super) fn defer(&mut self, subject: Subject, entry: &Decoded) -> Effect {
+    pub(super) fn defer(&mut self, subject: Subject, entry: &Entry) -> Effect {
         let key = KeyedId::parse(&entry.message_id);
-        let is_same = |it: &Decoded| match key {
+        let is_same = |it: &Entry| match key {
             Some(_) => it.sender_id == entry.sender_id && KeyedId::parse(&it.message_id) == key,
             None => {
                 it.duplicate_key() == entry.duplicate_key()
@@ -256,7 +229,7 @@ impl ReplicatedStorage {
         if is_firm {
             outbox.firm.insert(number, subject);
             self.edit_people().enforce_waiting();
-            (entry.kind() == Kind::Kick)
+            (entry.record_type() == RecordType::Kick)
                 .then(|| self.sites.notify(Notice::Like(entry.clone(), Effect::Noted)));
             self.sites.tell_of_accounts();
         } else if has_rules_0_5 {
@@ -309,7 +282,7 @@ impl ReplicatedStorage {
     pub(crate) fn finish(&mut self, subject: &Subject, number: Stamp, refusal: Option<Denial>) {
         let Some(entry) = self.sites.outbox.remove(subject, number) else { return };
         self.end_waiting(subject, number, &entry);
-        if entry.kind() == Kind::Edit {
+        if entry.record_type() == RecordType::Edit {
             // A card's picture comes back from the home as a copy.
             self.files.drop_uploads_in(&self.people, &entry);
         }
@@ -321,13 +294,13 @@ impl ReplicatedStorage {
             // The sender's list of rooms is kept here.
             let leaves = matches!(entry.change(), Change::Room(room) if room.leave);
             let is_new = matches!(entry.change(), Change::Room(room) if room.is_new);
-            if leaves || entry.kind() == Kind::Follow {
+            if leaves || entry.record_type() == RecordType::Follow {
                 self.edit_rooms().change_unrecorded(
                     &entry.sender_id,
                     &subject.name,
                     MemberChange::Unfollow,
                 );
-            } else if is_new || entry.kind() == Kind::Create {
+            } else if is_new || entry.record_type() == RecordType::Create {
                 self.edit_rooms().enter(&entry.sender_id, &subject.name);
             }
         }
@@ -335,7 +308,10 @@ impl ReplicatedStorage {
         let cause = session_of(&entry)
             .filter(|_| refusal == Some(Denial::NotAllowed) && subject.class == Class::Room)
             .and_then(|id| {
-                if matches!(entry.kind(), Kind::Mode | Kind::Kick | Kind::Invite | Kind::Room) {
+                if matches!(
+                    entry.record_type(),
+                    RecordType::Mode | RecordType::Kick | RecordType::Invite | RecordType::Room
+                ) {
                     self.rights().check_managing(id, &subject.name).err()
                 } else {
                     self.rights().check_writing(id, &entry.sender_id, &subject.name).err()

@@ -3,60 +3,26 @@
 use std::collections::BTreeMap;
 use std::ops::Bound::Unbounded;
 
-use serde::{Deserialize, Serialize};
-
 use super::directory::{Class, Subject};
-use super::intake::Intake;
 use super::moves::Tenure;
 use super::views::{Router, Stamps};
 use crate::domain::Index;
-use crate::domain::content::timer::Timer;
-use crate::domain::content::{InboxItem, ReadPosition, Reason};
 use crate::domain::ids::partners;
+use crate::protocol::content::timer::Timer;
+use crate::protocol::content::{InboxItem, ReadPosition, Reason};
+pub(crate) use crate::protocol::sites::changes::{Mark, Parcel};
+use crate::server::chat_state::MarkEditor;
 use crate::server::chat_state::marks::Followed;
-use crate::server::chat_state::retention::Retentions;
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
 use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 use crate::server::chat_state::upgrade::RulesVersion::V0_8;
-use crate::server::chat_state::{Account, MarkEditor};
 use crate::server::planted::ChatFault;
 
 /// The most replies, changes and deletions that are skipped to find the first unread message of a room.
 const SKIPPED_MAX: usize = 200;
 
-/// Until its subject is frozen, it has nothing but the subject and its tenure.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Parcel {
-    pub(crate) subject: Subject,
-    pub(crate) tenure: Tenure,
-    pub(super) intake: Intake,
-    pub(super) logins: Option<Box<Account>>,
-    pub(crate) marks: Vec<(String, Mark)>,
-    /// Each is a [`Mark::Thread`], which version 0.6 cannot read among the `marks`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(super) threads: Vec<(String, Mark)>,
-    /// Between sites: what the old home keeps of each room. In the next home's log: only where that site would keep something else.
-    #[serde(default, skip_serializing_if = "Retentions::is_empty")]
-    pub(crate) retentions: Retentions,
-}
-
 impl Parcel {}
-
-/// What an account has noted about a room. Between sites it has stamps in place of indexes.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Mark {
-    /// The old home had the room up to here. The new one has filled the inbox with what came later.
-    Known(Index),
-    /// With the time of the read marker, which no site uses. Packing moves `since` up to the marker.
-    Listed(Followed, Option<u64>),
-    Saved(Index),
-    Inbox(InboxItem),
-    Timer(Timer),
-    /// A root, and whether the account has chosen to follow its thread.
-    Thread(Index, bool),
-}
 
 impl Parcel {
     /// Replaces each mark after the first `done` ones, and counts it. So a call after a miss continues.

@@ -1,52 +1,22 @@
 //! The records of accounts. Away from its home an account has its name, role, card and public rooms, but no login and no inbox.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
-
-use serde::{Deserialize, Serialize};
 
 use super::directory::{Class, Directory, Value};
 use super::references::FileCopy;
 use super::standing::Standing;
 use super::views::Publisher;
 use super::withdrawal::Withdrawal;
-use super::{Notice, Sites, Stamp};
-use crate::domain::content::Role;
-use crate::domain::content::home::Card;
-use crate::domain::content::personal::TimedStatus;
+use super::{Notice, Sites};
 use crate::domain::ids::partners;
-use crate::domain::provider;
-use crate::domain::{Kind, Message};
+use crate::protocol::content::home::Card;
+pub(crate) use crate::protocol::sites::directory::Person;
+use crate::protocol::{Entry, Message, RecordType};
 use crate::server::chat_state::files::{Files, Owner};
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7};
-use crate::server::chat_state::{
-    Account, Decoded, Effect, People, PeopleEditor, ReplicatedStorage, Rights,
-};
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Person {
-    role: Role,
-    is_restricted: bool,
-    is_disabled: bool,
-    display_name: String,
-    /// Without the number of the photo.
-    card: Card,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) timed_status: Option<Box<TimedStatus>>,
-    pub(crate) photo: Option<FileCopy>,
-    away: String,
-    pub(super) rooms: BTreeSet<String>,
-    /// The rooms that the account has [left while they became private](super::leaving).
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(super) left: BTreeSet<String>,
-    /// For those of its `rooms` that it has joined again: the last KICK that came before.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(super) kicks: BTreeMap<String, Stamp>,
-    /// Who it is at the identity provider, so that no other site makes a second account for that person.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    subject: Option<provider::Subject>,
-}
+use crate::server::chat_state::{Account, Effect, People, PeopleEditor, ReplicatedStorage, Rights};
 
 impl Directory {
     pub(super) fn person(&self, name: &str) -> Option<&Person> {
@@ -83,7 +53,7 @@ impl Sites {
     }
 
     pub(super) fn tell_of_accounts(&mut self) {
-        self.notify(Notice::Like(Message::of(Kind::Account, "").into(), Effect::Managed));
+        self.notify(Notice::Like(Message::of(RecordType::Account, "").into(), Effect::Managed));
     }
 }
 
@@ -258,7 +228,7 @@ impl ReplicatedStorage {
     /// An account has left all access lists. Its texts leave the outbox, too.
     pub(super) fn note_removed_account(&mut self) {
         let (has_withdrawals, sites) = (self.sites.has_rules(V0_5), &mut self.sites);
-        let is_gone = |it: &Decoded| {
+        let is_gone = |it: &Entry| {
             sites.directory.is_removed(&Class::Person.of(&it.sender_id))
                 && !(has_withdrawals && Withdrawal::of(it).is_some())
         };

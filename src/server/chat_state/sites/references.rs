@@ -5,33 +5,20 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
 use super::Stamp;
 use super::views::Stamps;
-use crate::domain::content::controls::Revision;
-use crate::domain::content::home::{Link, TeamChange};
-use crate::domain::content::link_preview::LinkPreview;
-use crate::domain::content::{Deletion, FileHash, SharedFile, Upload};
-use crate::domain::{ChatText, Index, Kind, Message};
-use crate::server::chat_state::change::with_index;
+use crate::domain::Index;
+use crate::protocol::content::controls::Revision;
+use crate::protocol::content::home::{Link, TeamChange};
+use crate::protocol::content::{Deletion, SharedFile, Upload};
+use crate::protocol::entry::change::with_index;
+pub(crate) use crate::protocol::sites::changes::FileCopy;
+use crate::protocol::{Change, Entry, Message, RecordType};
 use crate::server::chat_state::files::{Files, KnownFile, Owner, RESERVED_MS, Waiting};
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::store::Read;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_8, V0_9};
-use crate::server::chat_state::{Change, Decoded, Now, People};
-
-const REPLY_TAGS: [&str; 2] = ["+draft/reply", "+reply"];
-
-/// A file for another site. A preview and a photo have no name.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(crate) struct FileCopy {
-    pub(crate) shared: SharedFile,
-    pub(crate) hash: FileHash,
-    /// Whether it is the picture of a link's preview. That has no name either.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_of_link: bool,
-}
+use crate::server::chat_state::{Now, People};
 
 impl FileCopy {
     /// The number that the picture of a link has among `files`.
@@ -46,13 +33,16 @@ impl FileCopy {
 }
 
 /// `entry` with the index `target` in place of the one that it names, and with the numbers of `files`. 0 names nothing.
-pub(crate) fn with_references(entry: &Decoded, target: Index, files: &[FileCopy]) -> Message {
+pub(crate) fn with_references(entry: &Entry, target: Index, files: &[FileCopy]) -> Message {
     let msg = Message::clone(entry);
     if let Change::Edit(edit @ Revision { link_preview: Some(preview), .. }) = entry.change() {
         let link_preview = Some(preview.with_picture(FileCopy::picture_among(files)).into());
         return msg.with_content(&Revision { index: target, link_preview, ..edit.clone() });
     }
-    if matches!(entry.kind(), Kind::Edit | Kind::React | Kind::Pin | Kind::Delete) {
+    if matches!(
+        entry.record_type(),
+        RecordType::Edit | RecordType::React | RecordType::Pin | RecordType::Delete
+    ) {
         return with_index(msg, target);
     }
     if let Some((name, _)) = new_emoji(entry) {
@@ -65,26 +55,15 @@ pub(crate) fn with_references(entry: &Decoded, target: Index, files: &[FileCopy]
 
 /// The same for a CHAT.
 pub(super) fn chat_with_references(entry: Message, target: Index, files: &[FileCopy]) -> Message {
-    let text = ChatText::parse(entry.content.text());
-    if text.tags.is_empty() {
+    if !entry.post().has_tags() {
         return entry;
     }
-    let numbers: Vec<String> = FileCopy::named(files).map(|it| it.file.to_string()).collect();
-    // An upload that has expired must not leave a message without its file.
-    let mut numbers = Some(if numbers.is_empty() { "0".into() } else { numbers.join(",") });
-    let tags = text.tags.split(';').filter_map(|tag| match tag.split_once('=') {
-        Some((name, _)) if REPLY_TAGS.contains(&name) => Some(format!("{name}={target}")),
-        Some((name @ "+roundtable/files", _)) if !text.files().is_empty() => {
-            numbers.take().map(|it| format!("{name}={it}"))
-        }
-        _ => Some(tag.into()),
-    });
-    let content = ChatText { tags: &tags.collect::<Vec<_>>().join(";"), ..text }.to_string();
-    Message { content: content.as_str().into(), ..entry }
+    let numbers: Vec<Index> = FileCopy::named(files).map(|shared| shared.file).collect();
+    Message { content: entry.post().renumbered(target, &numbers).into(), ..entry }
 }
 
 /// The name and the upload of the emoji that `entry` adds.
-fn new_emoji(entry: &Decoded) -> Option<(&str, Index)> {
+fn new_emoji(entry: &Entry) -> Option<(&str, Index)> {
     let Change::Team(TeamChange::Emoji { name, file: file @ 1.. }) = entry.change() else {
         return None;
     };
@@ -125,16 +104,19 @@ impl Files {
     }
 
     /// The files that `entry` is to share.
-    pub(super) fn uploads_of(&self, people: &People, entry: &Decoded) -> Vec<FileCopy> {
+    pub(super) fn uploads_of(&self, people: &People, entry: &Entry) -> Vec<FileCopy> {
         let (mut named, _) =
-            self.uploads_named(people, &entry.sender_id, entry.content.text()).unwrap_or_default();
+            self.uploads_named(people, &entry.sender_id, entry.post()).unwrap_or_default();
         named
             .extend(new_emoji(entry).and_then(|it| self.upload_of(people, &entry.sender_id, it.1)));
         let preview = match entry.change() {
             Change::Edit(edit) => edit.link_preview.clone().filter(|_| people.has_rules(V0_9)),
-            _ => {
-                LinkPreview::detach(entry).filter(|_| people.has_rules(V0_8)).map(|(_, card)| card)
-            }
+            _ => entry
+                .post()
+                .link_preview()
+                .and_then(Result::ok)
+                .filter(|_| people.has_rules(V0_8))
+                .map(|card| card.clone().into()),
         };
         let picture =
             preview.and_then(|preview| self.picture_of(people, &entry.sender_id, &preview));
@@ -145,7 +127,7 @@ impl Files {
     }
 
     /// Lets the uploads that `entry` is to share expire at `until_ms`.
-    pub(super) fn keep_uploads(&mut self, people: &People, entry: &Decoded, until_ms: u64) {
+    pub(super) fn keep_uploads(&mut self, people: &People, entry: &Entry, until_ms: u64) {
         for number in self.uploads_of(people, entry).iter().map(|it| it.shared.file) {
             if let Some(mut known) = self.file(number).cloned()
                 && let Owner::Waiting(waiting) = &mut known.owner
@@ -157,7 +139,7 @@ impl Files {
     }
 
     /// Removes the uploads that `entry` was to share, and that no message has.
-    pub(super) fn drop_uploads_in(&mut self, people: &People, entry: &Decoded) {
+    pub(super) fn drop_uploads_in(&mut self, people: &People, entry: &Entry) {
         for copy in self.uploads_of(people, entry) {
             self.remove(copy.shared.file);
         }
@@ -224,10 +206,7 @@ impl Files {
 pub(super) fn index_named_by(entry: &Message, change: &Change) -> Index {
     let index = match change {
         Change::Delete(deletion) => deletion.index,
-        Change::Chat => ChatText::parse(entry.content.text())
-            .client_tags()
-            .find(|(name, _)| REPLY_TAGS.contains(name))
-            .and_then(|(_, index)| index.parse().ok()),
+        Change::Chat => entry.post().target(),
         change => target_of(entry, change),
     };
     index.filter(|it| Some(*it) < entry.seq).unwrap_or(0)
@@ -240,7 +219,7 @@ impl Stamps<'_> {
     }
 
     /// The index that the `entry` of another site means by `stamp`. A DELETE has only an id if its message was still in the outbox.
-    pub(crate) fn index_named_by(self, entry: &Decoded, stamp: Stamp) -> Read<Index> {
+    pub(crate) fn index_named_by(self, entry: &Entry, stamp: Stamp) -> Read<Index> {
         if let Change::Delete(Deletion { target, index: None, .. }) = entry.change() {
             return Ok(self.last_with_id(entry, target).unwrap_or(0));
         }

@@ -6,43 +6,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
 use super::directory::{Class, Directory, Record, Value};
-use super::grants::Grants;
 use super::views::Publisher;
 use super::{Notice, Stamp};
-use crate::domain::content::{Kick, Rule, Topic};
 use crate::domain::ids::partners;
-use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Kind, Message};
+use crate::protocol::content::{Kick, Rule};
+use crate::protocol::stamped_chat::as_shown;
+use crate::protocol::{Change, Message, RecordType};
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::rooms::{Rooms, old_lists};
 
 use crate::domain::ids::Name;
+pub(crate) use crate::protocol::sites::directory::{Audience, Rules};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_7, V0_8, V0_9};
-use crate::server::chat_state::{Access, Change, Effect, ReplicatedStorage};
+use crate::server::chat_state::{Access, Effect, ReplicatedStorage};
 use crate::server::planted::ChatFault;
 
 /// The most [causes](Rules::causes) of a room.
 const CAUSES_MAX: usize = 50;
-
-/// The sites that store a room, each with the last stamp before it began to.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Audience {
-    sites: BTreeMap<String, Stamp>,
-    /// The same for all other sites; `None` if the room is private.
-    others: Option<Stamp>,
-    /// The present and former titles of a private room.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    titles: Vec<String>,
-    /// The sites that store the room because a member has moved there. The member's former site may never have seen the room, so the
-    /// mentions in the first copy enter the inbox. The account's [parcel](super::parcel) removes those that the former site had.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(super) arrivals: BTreeSet<String>,
-}
 
 impl Audience {
     pub(super) fn holders(&self) -> Option<BTreeSet<&String>> {
@@ -53,29 +36,6 @@ impl Audience {
     pub(super) fn old_for(&self, site: &str) -> Option<Stamp> {
         self.sites.get(site).copied().or(self.others)
     }
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct Rules {
-    pub(super) access: Option<Access>,
-    /// The writers among the invited members. `None` from a site that has the [old lists](old_lists).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(super) writers: Option<BTreeSet<String>>,
-    topic: Option<Topic>,
-    has_fixed_topic: bool,
-    moderators: BTreeSet<String>,
-    modes: BTreeSet<Rule>,
-    /// The home has dropped the rows up to this stamp, which end at this time.
-    pub(crate) dropped: (Stamp, u64),
-    /// The last entries that have changed them, each with the version that it has made. Mirrors tell their clients of these.
-    causes: Vec<(Stamp, Message)>,
-    /// Only under the rules of version 0.7.
-    #[serde(skip_serializing_if = "Grants::is_empty")]
-    pub(super) grants: Grants,
-    /// The members from other sites who had only joined the room when it became private, each with the site. See [`super::leaving`].
-    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub(super) kept: BTreeMap<String, String>,
 }
 
 impl Rules {
@@ -159,7 +119,7 @@ impl Publisher<'_> {
         let mut causes = self.sites.directory.rules(room_id).map_or_default(|it| it.causes.clone());
         causes.extend(
             cause
-                .filter(|it| it.kind() != Kind::Topic)
+                .filter(|it| it.record_type() != RecordType::Topic)
                 .map(|it| (self.stamps().next_version(&subject), without_texts(it))),
         );
         for (_, cause) in causes
@@ -168,7 +128,7 @@ impl Publisher<'_> {
         {
             // A KICK outlasts its sender, without that name and text: the site of its user may not have it yet.
             if let Some(user) = kicked_by(cause) {
-                *cause = Message::of(Kind::Kick, &*user)
+                *cause = Message::of(RecordType::Kick, &*user)
                     .in_room(room_id)
                     .with_content(&serde_json::json!({ "user": user }));
             }
@@ -330,7 +290,7 @@ impl ReplicatedStorage {
                     continue;
                 }
                 self.edit_rooms().remove_user(&cause, user.clone());
-            } else if !matches!(cause.kind(), Kind::Kick | Kind::Mode) {
+            } else if !matches!(cause.record_type(), RecordType::Kick | RecordType::Mode) {
                 continue;
             }
             self.sites.notify(Notice::Like(cause, Effect::Noted));
@@ -368,8 +328,10 @@ impl ReplicatedStorage {
             }
         }
         let was_private = self.rooms.is_private(room_id);
-        let cause =
-            rules.causes.last().map_or_else(|| Message::of(Kind::Invite, ""), |(_, it)| it.clone());
+        let cause = rules
+            .causes
+            .last()
+            .map_or_else(|| Message::of(RecordType::Invite, ""), |(_, it)| it.clone());
         if self.now.has_rules(V0_5) {
             self.edit_rooms().copy_members(room_id, &rules, &cause);
         } else {
@@ -395,8 +357,8 @@ impl ReplicatedStorage {
 
 /// Of a cause that clients are not told of, only the sender counts.
 fn without_texts(cause: &Message) -> Message {
-    let is_told = matches!(cause.kind(), Kind::Kick | Kind::Mode);
-    if is_told { as_shown(cause) } else { Message::of(cause.kind(), &*cause.sender_id) }
+    let is_told = matches!(cause.record_type(), RecordType::Kick | RecordType::Mode);
+    if is_told { as_shown(cause) } else { Message::of(cause.record_type(), &*cause.sender_id) }
 }
 
 fn kicked_by(cause: &Message) -> Option<Name> {

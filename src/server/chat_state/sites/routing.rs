@@ -5,21 +5,22 @@ use super::directory::{Class, Subject};
 use super::moves::MOVING;
 use super::standing::Standing;
 use super::views::{Publisher, Router};
-use crate::domain::content::home::TeamChange;
-use crate::domain::content::import::ImportItem;
-use crate::domain::content::membership::RoomChange;
-use crate::domain::content::{AccountContent, Follow, Invite, Registration};
+use crate::domain::Index;
 use crate::domain::hash::hash_of;
 use crate::domain::ids::partners;
-use crate::domain::refusal_text::sentence;
-use crate::domain::{Cause, Index, Kind, Message};
-use crate::server::chat_state::change::Fallback;
+use crate::domain::sentence::sentence;
+use crate::protocol::content::home::TeamChange;
+use crate::protocol::content::import::ImportItem;
+use crate::protocol::content::membership::RoomChange;
+use crate::protocol::content::{AccountContent, Follow, Invite, Registration};
+use crate::protocol::entry::change::Fallback;
+use crate::protocol::{Cause, Change, Entry, Message, RecordType};
 use crate::server::chat_state::mail::MailEntry;
 use crate::server::chat_state::people::accounts::AccountEntry;
 use crate::server::chat_state::people::accounts::logins::LoginEntry;
 use crate::server::chat_state::rooms::members::Member;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_8};
-use crate::server::chat_state::{Change, Decoded, Denial, Now};
+use crate::server::chat_state::{Denial, Now, members_of_entry};
 
 pub(super) const ELSEWHERE: Denial =
     Denial::Site(sentence!("this name belongs to another site; its logins are managed there"));
@@ -38,17 +39,24 @@ pub(crate) enum Route {
 
 /// Whether `entry` changes only the history of its room.
 pub(super) fn is_talk(entry: &Message) -> bool {
-    matches!(entry.kind(), Kind::Chat | Kind::Delete | Kind::Edit | Kind::React | Kind::Pin)
+    matches!(
+        entry.record_type(),
+        RecordType::Chat
+            | RecordType::Delete
+            | RecordType::Edit
+            | RecordType::React
+            | RecordType::Pin
+    )
 }
 
 /// Whether `entry` makes its room, or changes the rules or the members of its room.
 fn is_about_room(entry: &Message) -> bool {
-    use Kind::{Create, Invite, Kick, Mode, Room, Topic};
-    matches!(entry.kind(), Topic | Mode | Kick | Create | Invite | Room)
+    use RecordType::{Create, Invite, Kick, Mode, Room, Topic};
+    matches!(entry.record_type(), Topic | Mode | Kick | Create | Invite | Room)
 }
 
 /// Whether the sender of `entry` leaves its room.
-pub(super) fn leaves(entry: &Decoded) -> bool {
+pub(super) fn leaves(entry: &Entry) -> bool {
     matches!(
         entry.change(),
         Change::Room(RoomChange { leave: true, .. }) | Change::Follow(Follow { remove: true, .. })
@@ -57,11 +65,11 @@ pub(super) fn leaves(entry: &Decoded) -> bool {
 
 impl Sites {
     /// Where the search for the name of a new group begins. Two sites that make the same group must claim the same name.
-    pub(crate) fn first_group_number(&self, now: Now, entry: &Decoded) -> Index {
+    pub(crate) fn first_group_number(&self, now: Now, entry: &Entry) -> Index {
         if self.is_empty() {
             return now.index;
         }
-        let hash = hash_of(&[Vec::from_iter(entry.members()).join(" ").as_bytes()]);
+        let hash = hash_of(&[Vec::from_iter(members_of_entry(entry)).join(" ").as_bytes()]);
         hash[..5].iter().fold(0, |number, byte| number << 8 | Index::from(*byte))
     }
 
@@ -70,7 +78,7 @@ impl Sites {
         self.has_rules(V0_5)
             && self.standing == Standing::Linked
             && subject.class == Class::Room
-            && entry.kind() == Kind::Create
+            && entry.record_type() == RecordType::Create
             && entry.room_id.is_empty()
             && self.unreachable.contains_key(self.directory.first())
     }
@@ -140,7 +148,7 @@ impl Router<'_> {
     /// Where `entry` is decided.
     #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
     #[deny(clippy::wildcard_enum_match_arm)]
-    pub(super) fn route_of(self, entry: &Decoded) -> Route {
+    pub(super) fn route_of(self, entry: &Entry) -> Route {
         use Change as C;
         let (user, room_id) = (&entry.sender_id, &entry.room_id);
         let is_public_for = |user: &str| !self.0.rights().needs_invitation(user, room_id);
@@ -173,7 +181,8 @@ impl Router<'_> {
                 self.to_new_person(user)
             }
             C::Register(..) | C::SessionProfile(_) | C::Unreadable(_)
-                if entry.kind() == Kind::ClientJoin && !self.0.people.has_account(user) =>
+                if entry.record_type() == RecordType::ClientJoin
+                    && !self.0.people.has_account(user) =>
             {
                 Route::Refused(Denial::NotAuthenticated)
             }
@@ -192,7 +201,7 @@ impl Router<'_> {
     }
 
     /// The account whose logins or marks `entry` may change.
-    pub(super) fn account_of(self, entry: &Decoded) -> String {
+    pub(super) fn account_of(self, entry: &Entry) -> String {
         use AccountContent as A;
         let change = entry.change();
         if let Change::Login(LoginEntry::SignedOn(signed)) = change {
@@ -213,23 +222,26 @@ impl Router<'_> {
     }
 
     /// Refuses what the next home of an account would not learn of. Its sessions can still come, read and go.
-    pub(super) fn check_moving(self, entry: &Decoded) -> Result<(), Denial> {
-        use Kind::{
+    pub(super) fn check_moving(self, entry: &Entry) -> Result<(), Denial> {
+        use RecordType::{
             ClientJoin, ClientLeave, Delivered, Erase, JoinRoom, LeaveRoom, Read, ReadThread,
         };
         let (name, sites) = (self.account_of(entry), &self.0.sites);
         let is_harmless = || {
-            if entry.kind() == ClientJoin {
+            if entry.record_type() == ClientJoin {
                 return matches!(entry.change(), Change::Register(login, _) if login.verifier.is_none());
             }
             matches!(
-                entry.kind(),
+                entry.record_type(),
                 ClientLeave | JoinRoom | LeaveRoom | Delivered | Read | ReadThread | Erase
             ) || entry.session.is_none()
                 || self.0.people.has_stored(entry)
                 || entry.duplicate_key().is_some_and(|key| sites.is_waiting(key))
         };
-        if entry.kind() == Kind::Login && sites.has_rules(V0_5) && sites.is_elsewhere(&name) {
+        if entry.record_type() == RecordType::Login
+            && sites.has_rules(V0_5)
+            && sites.is_elsewhere(&name)
+        {
             return Err(ELSEWHERE);
         }
         if sites.directory.is_frozen(&Class::Person.of(&name)) && !is_harmless() {
@@ -253,8 +265,8 @@ impl Router<'_> {
         }
     }
 
-    fn route_of_group(self, entry: &Decoded) -> Route {
-        if self.0.rooms.group_of(&entry.members()).is_some() {
+    fn route_of_group(self, entry: &Entry) -> Route {
+        if self.0.rooms.group_of(&members_of_entry(entry)).is_some() {
             return Route::Local;
         }
         let name = self.0.rights().free_group_name(&self.0.sites, self.0.now, entry);

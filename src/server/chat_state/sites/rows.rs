@@ -3,18 +3,15 @@
 //! A row has the same stamp everywhere. At its home that follows from its index, and a mirror keeps it in the row's [`Origin`]. Stamps
 //! grow with indexes, so a search finds one without a table.
 
-use serde::{Deserialize, Serialize};
-
 use super::directory::Class;
 use super::mirror::PROMPT_MS;
-use super::references::FileCopy;
 use super::views::Stamps;
 use super::{Sites, Stamp};
-use crate::domain::content::extras::Extras;
-use crate::domain::content::{Cause, Reaction};
+use crate::domain::Index;
 use crate::domain::ids::partners;
-use crate::domain::{ChatText, Index, Kind, Message};
-use crate::server::chat_state::Change;
+use crate::protocol::content::Cause;
+pub(crate) use crate::protocol::sites::changes::{Body, Row, RowMarks};
+use crate::protocol::{Change, Message};
 use crate::server::chat_state::messages::details::{Details, Origin};
 use crate::server::chat_state::store::{Item, MessageStore, Read, Seek};
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
@@ -23,60 +20,6 @@ use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 const PAGE_ROWS: usize = 256;
 /// A page ends after about this many bytes.
 const PAGE_BYTES: usize = 256 << 10;
-
-/// An entry of a room's history, as it is now.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Row {
-    pub(crate) stamp: Stamp,
-    /// The home has no row between this stamp and the row's own.
-    pub(crate) after: Stamp,
-    /// The row that it replies to, changes or deletes; or 0.
-    pub(crate) target: Stamp,
-    pub(crate) body: Body,
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Body {
-    /// A message or its tombstone, with its time at the home.
-    Said {
-        msg: Box<Message>,
-        /// Its time in the sender's log, if that differs from its timestamp. So a wrong clock makes no new message look like history.
-        #[serde(default, skip_serializing_if = "Option::is_none")]
-        counted_ms: Option<u64>,
-        is_imported: bool,
-        marks: RowMarks,
-        files: Vec<FileCopy>,
-    },
-    /// With the present marks of the target, and after an edit its present text.
-    Changed {
-        cause: Option<Cause>,
-        marks: RowMarks,
-        text: Option<String>,
-        /// For a change without a cause, which may have added a card: the picture of that card.
-        #[serde(default, skip_serializing_if = "Vec::is_empty")]
-        files: Vec<FileCopy>,
-    },
-    Deleted,
-    /// The home has dropped it.
-    Dropped,
-}
-
-/// The details of a message that do not follow from other rows.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub(crate) struct RowMarks {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) edited_ms: Option<u64>,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) reactions: Vec<Reaction>,
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) pinned: bool,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) grouped: Vec<String>,
-    #[serde(flatten)]
-    pub(super) extras: Extras,
-}
 
 impl From<Details> for RowMarks {
     fn from(Details { edited_ms, reactions, pinned, grouped, extras, .. }: Details) -> Self {
@@ -228,8 +171,8 @@ impl Stamps<'_> {
             (_, None) => (0, Body::Dropped),
             (Item::Deletion { of, .. }, _) => (self.stamp_at(room_id, of)?, Body::Deleted),
             (Item::Change { of, .. }, Some(said)) => {
-                let is_edit = details.cause == Some(Cause::Edit) && said.kind() == Kind::Chat;
-                let text = is_edit.then(|| ChatText::parse(said.content.text()).text.into());
+                let is_edit = details.cause == Some(Cause::Edit) && said.is_chat();
+                let text = is_edit.then(|| said.post().text().into());
                 let marks: RowMarks = self.messages.details(room_id, of)?.into();
                 let picture = marks.extras.picture().filter(|_| details.cause.is_none());
                 let files = self.files.copies_of(picture, &[]);

@@ -11,82 +11,25 @@
 
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
 use super::directory::{Class, Record, Subject, Value};
-use super::outbox::RemoteRequest;
 use super::views::{Publisher, Router};
 use super::{Notice, Sites, moves};
+use crate::domain::Index;
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::audit;
 use crate::domain::ids::partners;
-use crate::domain::{Cause, ClusterId, Index, Kind};
+use crate::protocol::content::audit;
+use crate::protocol::{Cause, Event};
 
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_6, V0_8};
 use crate::server::chat_state::{Denial, Now, ReplicatedStorage};
 
-pub(crate) use crate::domain::content::sites::Standing;
+pub(crate) use crate::protocol::content::sites::Standing;
+pub(crate) use crate::protocol::sites::directory::{Site, Turn};
 
 /// The most sites of a chat, with the removed ones.
 const SITES_MAX: usize = 1000;
 const STILL_HEARD: &str = "that site is still heard, here or through another site; remove it without --lost, which loses nothing";
-
-/// The record of a site.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Site {
-    pub(crate) cluster: ClusterId,
-    /// The id that the first site had when it became one. It tells chats with the same key apart.
-    pub(crate) chat: ClusterId,
-    pub(crate) addresses: Vec<String>,
-    /// Whether an operator has given the addresses. Otherwise they follow its servers.
-    pub(crate) is_fixed: bool,
-    /// Where its people log in.
-    pub(crate) url: String,
-    /// When it was linked. Earlier messages notify nobody there.
-    pub(crate) since_ms: u64,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) logins: Option<Box<crate::server::chat_state::settings::SiteLogins>>,
-    /// What it has [taken away](super::withdrawal) from the accounts of other sites, until their homes have answered.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) withdrawals: Vec<RemoteRequest>,
-}
-
-/// A change of the list of sites, or of this site's standing.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Turn {
-    /// Adds the site `name`. A cluster that is no site yet becomes the `first` one, and the home of its accounts, its rooms and these `rooms`.
-    Admit {
-        name: String,
-        site: Site,
-        first: Box<(String, Site)>,
-        rooms: Vec<String>,
-    },
-    /// This cluster is the site `name`, with the `records` that the first site has given it.
-    Join {
-        name: String,
-        records: Vec<(Subject, Arc<Record>)>,
-    },
-    Describe(Site),
-    /// Gives up a site that is lost.
-    Remove(String),
-    Restored,
-    Resume(Site),
-    /// This cluster was restored from a backup of the first site that is older than the sites, and ends with the entry `last`. It becomes
-    /// the `first` site again, and copies the rest from the `other` one.
-    Rejoin {
-        first: Box<(String, Site)>,
-        other: Box<(String, Site)>,
-        rooms: Vec<String>,
-        last: Index,
-    },
-    CaughtUp,
-    /// Begins an [epoch](super::epochs), with a number that differs between branches. The first one begins the rules of version 0.5.
-    Epoch(u64),
-    /// Names the next home of a subject.
-    Move(Subject, String),
-}
 
 /// The record of a site until that site has sent its own.
 fn first_record((name, site): (String, Site)) -> Arc<Record> {
@@ -166,7 +109,7 @@ impl Publisher<'_> {
         self.sites.begin_epoch(self.now, 0);
         self.sites.standing = standing;
         self.publish_all();
-        self.sites.notify(Notice::AskAgain(Kind::Rooms));
+        self.sites.notify(Notice::AskAgain(Event::RoomsChanged));
     }
 }
 

@@ -2,44 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
-
 use super::Sites;
 use super::directory::{Class, Directory, Subject, Value};
 use super::views::Router;
-use crate::domain::ClusterId;
+pub(crate) use crate::protocol::sites::orders::{Stock, Survey};
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 
 /// The most moves, and the most lost rooms, that are named.
 const NAMED_MAX: usize = 20;
 /// The most rooms of one [`Stock`].
 const STOCK_ROOMS_MAX: usize = 2000;
-
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Survey {
-    /// The home of each subject that was asked for.
-    pub(crate) homes: BTreeMap<Subject, String>,
-    /// The first of those that are moving, each with its home, its next home, and whether it is frozen.
-    pub(crate) moves: Vec<(Subject, String, String, bool)>,
-    /// The number of all that are moving.
-    pub(crate) moving: usize,
-    /// For a site that was asked for: the number of its accounts.
-    pub(crate) accounts: usize,
-    /// The number of rooms that only it stores, and the first of them.
-    pub(crate) sole_rooms: (usize, Vec<String>),
-    /// The cluster id and the addresses of each site. Version 0.5 sends none.
-    #[serde(default)]
-    pub(crate) sites: BTreeMap<String, (ClusterId, Vec<String>)>,
-}
-
-/// What a site stores of some rooms and conversations.
-#[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Stock {
-    /// For each room: the number of its messages, and whether the site has dropped older ones.
-    pub(crate) rooms: BTreeMap<String, (u64, bool)>,
-    /// Present if there are more rooms: send it back as `after`.
-    pub(crate) next: Option<String>,
-}
 
 impl Router<'_> {
     /// The stock of the rooms whose names come `after` this one, among `subjects`, the rooms of those sites, and the private rooms and

@@ -15,15 +15,13 @@ use super::outbox::session_of;
 use super::standing::{Site, Standing};
 use super::views::Publisher;
 use super::{Sites, Stamp};
-use crate::domain::content::{AccessChange, AccountContent, ModeChange, Role, Rule};
-use crate::domain::{Kind, Message};
+use crate::protocol::content::{AccessChange, AccountContent, ModeChange, Role, Rule};
+use crate::protocol::{Change, Entry, Message, RecordType};
 use crate::server::chat_state::files::RESERVED_MS;
 use crate::server::chat_state::people::accounts::AccountEntry;
 use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
-use crate::server::chat_state::{
-    Change, Decoded, Denial, Effect, People, PeopleEditor, ReplicatedStorage, Rights,
-};
+use crate::server::chat_state::{Denial, Effect, People, PeopleEditor, ReplicatedStorage, Rights};
 use crate::server::planted::ChatFault;
 
 /// The most entries in the record of a site. Further ones follow as these leave the outbox.
@@ -53,7 +51,7 @@ fn grants(rule: &Rule) -> bool {
 impl Withdrawal {
     #[expect(clippy::match_same_arms, reason = "the arms are grouped by topic")]
     #[deny(clippy::wildcard_enum_match_arm)]
-    pub(super) fn of(entry: &Decoded) -> Option<Self> {
+    pub(super) fn of(entry: &Entry) -> Option<Self> {
         use Change as C;
         let end = |user: &str| Self::Member(user.into(), MemberChange::End);
         match entry.change() {
@@ -113,7 +111,7 @@ impl Withdrawal {
     }
 
     /// Whether the sender of `entry` may do this to the room or account `name`, as far as this site knows.
-    pub(super) fn is_allowed(&self, rights: Rights, entry: &Decoded, name: &str) -> bool {
+    pub(super) fn is_allowed(&self, rights: Rights, entry: &Entry, name: &str) -> bool {
         let Some(id) = session_of(entry) else { return true };
         let (is_at_least, manages) = (
             |role| rights.people.must_be(role, id).is_ok(),
@@ -166,7 +164,7 @@ impl Withdrawal {
             _ => (AccountContent::Disable { name, disabled: true }, false),
         };
         let order = AccountEntry { change, device: String::new(), webhook: None, restricted };
-        let effect = editor.manage(&Message::of(Kind::Account, ""), order);
+        let effect = editor.manage(&Message::of(RecordType::Account, ""), order);
         if matches!(self, Self::Disable { removes: true }) {
             Effect::Refused(Denial::NotAllowed)
         } else {
@@ -224,12 +222,7 @@ impl Publisher<'_> {
 
 impl ReplicatedStorage {
     /// `entry` has left the outbox. If it was firm, the records count again. Returns whether it was.
-    pub(super) fn end_waiting(
-        &mut self,
-        subject: &Subject,
-        number: Stamp,
-        entry: &Decoded,
-    ) -> bool {
+    pub(super) fn end_waiting(&mut self, subject: &Subject, number: Stamp, entry: &Entry) -> bool {
         if self.sites.has_rules(V0_5) {
             self.files.keep_uploads(&self.people, entry, self.now.ms + RESERVED_MS);
         }

@@ -1,18 +1,18 @@
 //! Tests which guest owns a name.
 
 use super::*;
-use crate::domain::content::{AccountContent, NewLogin, NewName, Role};
+use crate::protocol::content::{AccountContent, NewLogin, NewName, Role};
 
 /// The registration of a guest called `x`, whose name was free at the index `free_at`.
 fn guest(seq: Index, session: &str, free_at: Index) -> Entry {
     let registration = Registration { since: 5, free_at, ..Registration::default() };
-    let msg = entry(seq, Kind::ClientJoin, session, "", 5).with_content(&registration);
+    let msg = entry(seq, RecordType::ClientJoin, session, "", 5).with_content(&registration);
     Message { sender_id: "x".into(), ..msg }.into()
 }
 
 fn renamed(seq: Index, session: &str, name: &str, free_at: Index) -> Entry {
     let name = NewName { name: name.parse().unwrap(), free_at };
-    let msg = entry(seq, Kind::Rename, session, "r", 5).with_content(&name);
+    let msg = entry(seq, RecordType::Rename, session, "r", 5).with_content(&name);
     Message { sender_id: "x".into(), ..msg }.into()
 }
 
@@ -35,7 +35,7 @@ fn a_name_that_its_guest_gave_up_does_not_return_to_an_earlier_one() {
     let add = AccountContent::Add { name, role: Role::Member, login };
     let remove = AccountContent::Remove { name: "x".parse().unwrap() };
     for (seq, change) in [(5, add), (6, remove)] {
-        let mut msg = Message::of(Kind::Account, "").with_content(&change);
+        let mut msg = Message::of(RecordType::Account, "").with_content(&change);
         (msg.seq, msg.timestamp) = (Some(seq), Some(5));
         assert_eq!(storage.apply_entry(&msg.into()), Effect::Managed);
     }

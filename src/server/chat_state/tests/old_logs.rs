@@ -8,7 +8,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::domain::Message;
+use crate::protocol::Message;
 use crate::server::chat_state::ReplicatedStorage;
 
 fn unpack(name: &str) -> String {
@@ -36,7 +36,7 @@ fn replay(version: &str, has_sites: bool) {
     for name in logs {
         let mut state = ReplicatedStorage::new();
         for line in unpack(&name).lines() {
-            state.apply_entry(&Message::deserialize(line).unwrap().into());
+            state.apply_entry(&Message::read(line.as_bytes()).unwrap().into());
         }
         assert_eq!(state.now.rules.oldest_reader(), version, "{name}");
         seen[usize::from(!state.sites.is_empty())] = true;

@@ -1,8 +1,8 @@
 //! Tests with random entries that a snapshot contains the whole state.
 
 use super::*;
-use crate::domain::content::{Away, Entrance, Kick, NewName, ReadMarker, TopicChange};
 use crate::domain::ids::Name;
+use crate::protocol::content::{Away, Entrance, Kick, NewName, ReadMarker, TopicChange};
 
 /// Any entry of a log, with so few different names that they collide.
 fn arbitrary_entry() -> impl proptest::strategy::Strategy<Value = Message> {
@@ -13,53 +13,58 @@ fn arbitrary_entry() -> impl proptest::strategy::Strategy<Value = Message> {
     let step_ms = prop_oneof![8 => 0..5u64, 1 => Just(SESSION_KEPT_MS / 2)];
     let kind = prop_oneof![20 => 0..10u8, 1 => Just(10), 8 => 11..17u8];
     (kind, session, id, room, step_ms).prop_map(|(kind, session, id, room, step_ms)| {
-        let message_type = match kind {
-            0..6 => Kind::Chat,
-            6..8 => Kind::Delete,
+        let record_type = match kind {
+            0..6 => RecordType::Chat,
+            6..8 => RecordType::Delete,
             10 => return first_of_term(step_ms),
-            11 => Kind::Topic,
-            12 => Kind::Away,
-            13 => Kind::Read,
-            14 => Kind::Rename,
-            15 => Kind::Kick,
-            16 => Kind::JoinRoom,
-            _ => Kind::ClientJoin,
+            11 => RecordType::Topic,
+            12 => RecordType::Away,
+            13 => RecordType::Read,
+            14 => RecordType::Rename,
+            15 => RecordType::Kick,
+            16 => RecordType::JoinRoom,
+            _ => RecordType::ClientJoin,
         };
         // The step of time; the test adds them up.
-        let mut msg = entry(0, message_type, session, &id, step_ms).in_room(room);
+        let mut msg = entry(0, record_type, session, &id, step_ms).in_room(room);
         msg.sender_id = match session {
             "s" => "Ann",
             "t" => "ann",
             _ => "Ann Lee",
         }
         .into();
-        msg.content = match (message_type, kind) {
-            (Kind::Chat, _) => id.as_str().into(),
-            (Kind::Delete, _) => Content::object(&Deletion { target: id, ..Deletion::default() }),
-            (Kind::Topic, _) => Content::object(&TopicChange { text: id }),
-            (Kind::Away, _) => Content::object(&Away { text: id }),
-            (Kind::Read, _) => Content::object(&ReadMarker { until: 4 }),
-            (Kind::Rename, _) => {
+        msg.content = match (record_type, kind) {
+            (RecordType::Chat, _) => id.as_str().into(),
+            (RecordType::Delete, _) => {
+                Content::with(record_type, &Deletion { target: id, ..Deletion::default() })
+            }
+            (RecordType::Topic, _) => Content::with(record_type, &TopicChange { text: id }),
+            (RecordType::Away, _) => Content::with(record_type, &Away { text: id }),
+            (RecordType::Read, _) => Content::with(record_type, &ReadMarker { until: 4 }),
+            (RecordType::Rename, _) => {
                 let name = if id.len() > 3 { "ann" } else { "bob" }.parse().unwrap();
-                Content::object(&NewName { name, free_at: step_ms * 40 })
+                Content::with(record_type, &NewName { name, free_at: step_ms * 40 })
             }
-            (Kind::Kick, _) => {
+            (RecordType::Kick, _) => {
                 let user = "ann".parse().unwrap();
-                Content::object(&Kick { user, reason: String::new() })
+                Content::with(record_type, &Kick { user, reason: String::new() })
             }
-            (Kind::JoinRoom, _) => {
+            (RecordType::JoinRoom, _) => {
                 let unused_at = Some(step_ms * 40);
-                Content::object(&Entrance { unused_at, key: None })
+                Content::with(record_type, &Entrance { unused_at, key: None })
             }
             (_, kind) => {
                 let right = kind == 9;
-                let verifier = (right && step_ms == 0).then(|| "v".to_string());
-                Content::object(&Registration {
-                    verifier,
-                    authenticated: right,
-                    free_at: step_ms * 40,
-                    ..Registration::default()
-                })
+                let verifier = (right && step_ms == 0).then(|| "v".into());
+                Content::with(
+                    record_type,
+                    &Registration {
+                        verifier,
+                        authenticated: right,
+                        free_at: step_ms * 40,
+                        ..Registration::default()
+                    },
+                )
             }
         };
         msg
@@ -75,8 +80,8 @@ proptest::proptest! {
         let (mut original, mut at_ms) = (ReplicatedStorage::new(), 0);
         let (mut copy, mut has_grammar) = (None, false);
         for (place, mut msg) in entries.into_iter().enumerate() {
-            has_grammar |= msg.kind() == Kind::Noop;
-            if has_grammar && msg.kind() != Kind::Noop {
+            has_grammar |= msg.record_type() == RecordType::Noop;
+            if has_grammar && msg.record_type() != RecordType::Noop {
                 msg.sender_id = Name::of_old(&msg.sender_id).into();
                 msg.room_id = Name::of_old(&msg.room_id).into();
             }

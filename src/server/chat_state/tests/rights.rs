@@ -11,23 +11,23 @@ const ROOMS: [&str; 3] = ["one", "two", "three"];
 /// Applies the next entry. A session has the name of its user.
 pub(super) fn append(
     state: &mut ReplicatedStorage,
-    (kind, user, room): (Kind, &str, &str),
+    (kind, user, room): (RecordType, &str, &str),
     content: Value,
 ) -> Effect {
     let seq = state.applied() + 1;
-    let id = if kind == Kind::Noop { "blocks-4096".into() } else { format!("m{seq}") };
+    let id = if kind == RecordType::Noop { "blocks-4096".into() } else { format!("m{seq}") };
     let entry = Message::of(kind, user).with_id(id).in_room(room).with_content(&content);
     state.apply_entry(&Message { seq: Some(seq), session: Some(user.into()), ..entry }.into())
 }
 
 fn random_state(rng: &mut fastrand::Rng) -> ReplicatedStorage {
     let mut state = ReplicatedStorage::new();
-    append(&mut state, (Kind::Noop, "n1", ""), json!({}));
+    append(&mut state, (RecordType::Noop, "n1", ""), json!({}));
     let login =
         Registration { authenticated: true, verifier: Some("v".into()), ..Registration::default() };
     USERS
         .iter()
-        .for_each(|user| _ = append(&mut state, (Kind::ClientJoin, user, ""), json!(login)));
+        .for_each(|user| _ = append(&mut state, (RecordType::ClientJoin, user, ""), json!(login)));
     for _ in 0..40 {
         let [user, other, third] = [(); 3].map(|()| USERS[rng.usize(..4)]);
         let room = ROOMS[rng.usize(..3)];
@@ -39,17 +39,21 @@ fn random_state(rng: &mut fastrand::Rng) -> ReplicatedStorage {
             json!({"exclude": other}),
         ]);
         let (head, content) = match rng.u8(..8) {
-            0 => ((Kind::Account, "", ""), json!({"kind": "role", "name": other, "role": role})),
-            1 | 2 => {
-                ((Kind::Account, "", ""), json!({"kind": "access", "room": room, "change": change}))
-            }
+            0 => (
+                (RecordType::Account, "", ""),
+                json!({"kind": "role", "name": other, "role": role}),
+            ),
+            1 | 2 => (
+                (RecordType::Account, "", ""),
+                json!({"kind": "access", "room": room, "change": change}),
+            ),
             3 => (
-                (Kind::Create, user, if rng.bool() { room } else { "" }),
+                (RecordType::Create, user, if rng.bool() { room } else { "" }),
                 json!({"members": [other, third]}),
             ),
-            4 => ((Kind::Invite, user, room), json!({"user": other, "remove": rng.bool()})),
-            5 => ((Kind::Kick, user, room), json!({"user": other})),
-            _ => ((Kind::Follow, user, room), json!({"remove": rng.u8(..4) == 0})),
+            4 => ((RecordType::Invite, user, room), json!({"user": other, "remove": rng.bool()})),
+            5 => ((RecordType::Kick, user, room), json!({"user": other})),
+            _ => ((RecordType::Follow, user, room), json!({"remove": rng.u8(..4) == 0})),
         };
         append(&mut state, head, content);
     }
@@ -74,7 +78,7 @@ fn an_upgrade_gives_nobody_a_right_and_takes_none() {
         let head: Value = snapshot.lines().next().unwrap().parse().unwrap();
         assert_eq!(head["version"], 5);
         let mut new = ReplicatedStorage::from_snapshot(snapshot.as_bytes()).unwrap();
-        append(&mut new, (Kind::Upgrade, "", ""), json!({}));
+        append(&mut new, (RecordType::Upgrade, "", ""), json!({}));
         assert!(new.now.has_rules(V0_4));
         for room in old.rooms.access().keys().map(String::as_str).chain(ROOMS) {
             assert_eq!(

@@ -59,7 +59,7 @@ fn each_type_keeps_its_effect_and_is_counted() {
 fn a_kick_is_still_checked_and_a_create_has_no_members() {
     let mut state = migrated();
     assert!(append(&mut state, ("KICK", "bob", "k"), unreadable()).refusal().is_some());
-    let create = Message::of(Kind::Create, "bob").with_id("n").in_room("plans");
+    let create = Message::of(RecordType::Create, "bob").with_id("n").in_room("plans");
     let (seq, session) = (Some(state.applied() + 1), Some("s".into()));
     let create = Message { session, seq, ..create.with_content(&unreadable()) };
     assert_eq!(state.apply_entry(&create.into()), Effect::Noted);

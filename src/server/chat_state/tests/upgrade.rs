@@ -14,7 +14,7 @@ pub(super) fn append(
     let entry = json!({
         "type": kind, "sender_id": sender, "message_id": id, "room_id": "lobby", "content": content, "seq": state.applied() + 1,
     });
-    let entry = Message::deserialize(&entry.to_string()).unwrap();
+    let entry = Message::read(entry.to_string().as_bytes()).unwrap();
     state.apply_entry(&Message { session: Some("s".into()), ..entry }.into())
 }
 

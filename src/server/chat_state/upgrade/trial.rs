@@ -17,9 +17,10 @@ use serde::{Deserialize, Serialize};
 
 use super::NEWEST;
 use crate::domain::Index;
-use crate::domain::content::Release;
 use crate::domain::timestamp::JUMP_MS;
-use crate::server::chat_state::{Change, Decoded, ReplicatedStorage};
+use crate::protocol::content::Release;
+use crate::protocol::{Change, Entry};
+use crate::server::chat_state::ReplicatedStorage;
 
 /// How long a trial lasts, in milliseconds.
 const TRIAL_MS: u64 = 7 * 24 * 60 * 60 * 1000;
@@ -74,7 +75,7 @@ impl ReplicatedStorage {
     }
 
     /// Follows `entry`, after the log time and its jumps have done so.
-    pub(in crate::server::chat_state) fn follow_trial(&mut self, entry: &Decoded) {
+    pub(in crate::server::chat_state) fn follow_trial(&mut self, entry: &Entry) {
         let noop_id = matches!(entry.change(), Change::Noop(_)).then_some(&*entry.message_id);
         let is_about_trial = noop_id.is_some_and(|id| id.starts_with("trial-"));
         if !is_about_trial && (self.trial.is_none() || !self.now.is_served()) {

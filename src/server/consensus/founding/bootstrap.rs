@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::MembershipManager;
-use crate::domain::content::{Member, Members, MembersContent};
 use crate::domain::{ClusterId, NodeId};
+use crate::protocol::content::{Member, Members, MembersContent};
 use crate::server::step::Step;
 
 impl MembershipManager {
@@ -41,17 +41,16 @@ impl MembershipManager {
     pub(super) fn send_proposal(&self, step: &Step) {
         let Some(MembersContent::Proposed { proposer, members }) = &self.founding else { return };
         if *proposer == self.node_id {
-            let msg = self.founding_message();
             let others = members.voters.keys().filter(|id| **id != self.node_id);
             let missing = others.filter(|id| !self.taken_by.contains(*id));
-            missing.for_each(|id| step.cm.send_to_node(id, &msg));
+            missing.for_each(|id| self.send_founding(id, step));
         }
     }
 
     /// Handles another server's proposal.
     pub(super) fn consider(&mut self, proposer: NodeId, members: Members, step: &Step) {
         if self.members().is_some() {
-            return step.cm.send_to_node(&proposer, &self.founding_message());
+            return self.send_founding(&proposer, step);
         }
         let replaces = match &self.founding {
             // A repeated proposal: the answer may have been lost. The disk may not have it yet, so it is written again.
@@ -69,7 +68,7 @@ impl MembershipManager {
     /// Journals a proposal. The answer follows once it is on disk.
     fn take(&mut self, proposer: NodeId, members: Members, step: &Step) {
         self.founding = Some(MembersContent::Proposed { proposer, members });
-        self.unsynced = Some(step.log.append(&self.founding_message()));
+        self.unsynced = Some(step.log.append(&self.founding_record()));
         self.taken_by.clear();
     }
 
@@ -84,8 +83,8 @@ impl MembershipManager {
             let members = members.clone();
             let others: Vec<NodeId> =
                 members.voters.keys().filter(|id| **id != self.node_id).cloned().collect();
-            let msg = self.found(members, step);
-            others.iter().for_each(|id| step.cm.send_to_node(id, &msg));
+            self.found(members, step);
+            others.iter().for_each(|id| self.send_founding(id, step));
         }
     }
 }

@@ -31,8 +31,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use crate::domain::content::{DiskMark, MembersContent, Release};
-use crate::domain::{ChainHead, Index, Kind, Message, NodeId};
+use crate::domain::{ChainHead, Index, NodeId};
+use crate::protocol::content::{DiskMark, MembersContent, Release};
+use crate::protocol::{Message, RecordType};
 use crate::server::consensus::majority_of;
 use crate::server::consensus::raft::RaftNode;
 use crate::server::planted;
@@ -78,13 +79,12 @@ impl Disks {
     /// Replays the next record of this server's journal.
     pub(in crate::server) fn recover(&mut self, record: &Message) {
         let index = self.synced + 1;
-        if record.seq.is_some() || record.kind() == Kind::InstallSnapshot {
+        if record.seq.is_some() || record.record_type() == RecordType::InstallSnapshot {
             self.log_end.0 = 0;
         }
-        if record.kind() == Kind::Members
-            && record.seq.is_none()
-            && let Ok(MembersContent::Disks { number, known, committed, last, term, head }) =
-                record.content.parse()
+        if record.seq.is_none()
+            && let Some(MembersContent::Disks { number, known, committed, last, term, head }) =
+                record.members_note()
         {
             (self.known, self.committed, self.log_end) = (known, committed, (last, term));
             self.head = head;
@@ -266,7 +266,7 @@ impl Disks {
         let (number, known) = (self.before.saturating_add(index), self.known.clone());
         let ((last, term), committed, head) = (self.log_end, self.committed, self.head);
         let note = MembersContent::Disks { number, known, committed, last, term, head };
-        step.log.append(&Message::of(Kind::Members, "").with_content(&note));
+        step.log.append(&Message::of(RecordType::Members, "").with_content(&note));
         self.note_at(index);
     }
 
@@ -358,7 +358,7 @@ mod tests {
         let step = Step { now: start(), wall_ms: 0, cm: &cm, log: &log, trace: None };
         let mut disks = Disks::default();
         let say = |disks: &mut Disks| {
-            disks.on_synced(log.append(&Message::of(Kind::Noop, "n1")));
+            disks.on_synced(log.append(&Message::of(RecordType::Noop, "n1")));
             disks.synced()
         };
         let note = |disks: &mut Disks| {

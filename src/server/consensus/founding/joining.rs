@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::MembershipManager;
-use crate::domain::content::{Join, JoinAck, Members, MembersContent, ServerAddress};
-use crate::domain::request_checks::parse;
-use crate::domain::{ClusterId, Kind, Message, NodeId};
-use crate::error::RequestError;
+use crate::domain::{ClusterId, NodeId};
+use crate::protocol::content::{Join, JoinAck, Members, MembersContent, ServerAddress};
+use crate::protocol::{Message, PeerMessage, Refusal};
 use crate::server::step::Step;
 use crate::server::terms::check_term;
 
@@ -16,20 +15,19 @@ impl MembershipManager {
     pub(crate) fn handle_join(
         &mut self,
         from: &NodeId,
-        msg: &Message,
+        join: Join,
         leader: Option<ServerAddress>,
         removed: bool,
         step: &Step,
-    ) -> Result<(), RequestError> {
-        let join: Join = parse(msg)?;
+    ) -> Result<(), Refusal> {
         if let Some(cluster_id) = join.cluster_id {
             self.check_cluster(from, cluster_id)?;
         }
         self.add_peer(from, join.member);
         let members = self.members().cloned();
         let joined = JoinAck::Joined { members, leader, removed };
-        let answer = Message::of(Kind::Ack, self.node_id.as_str()).with_id(&msg.message_id);
-        step.cm.send_to_node(from, &answer.with_content(&joined));
+        step.cm
+            .send_to_node(from, &Message::new(self.node_id.as_str(), PeerMessage::JoinAck(joined)));
         self.propose(step);
         Ok(())
     }
@@ -38,18 +36,18 @@ impl MembershipManager {
     pub(crate) fn handle_members(
         &mut self,
         from: &NodeId,
-        msg: &Message,
+        content: MembersContent,
         step: &Step,
-    ) -> Result<(), RequestError> {
-        match parse(msg)? {
+    ) -> Result<(), Refusal> {
+        match content {
             MembersContent::Proposed { proposer, members } if proposer == *from => {
-                check_term(members.version, msg, step.wall_ms)?;
+                check_term(members.version, step.wall_ms)?;
                 self.consider(proposer, members, step);
             }
             // The second is only a record of the journal, never sent.
             MembersContent::Proposed { .. } | MembersContent::Disks { .. } => {}
             MembersContent::Taken { cluster_id } => self.count_taken(from, cluster_id, step),
-            MembersContent::Valid { members } => self.take_valid(from, msg, members, step)?,
+            MembersContent::Valid { members } => self.take_valid(from, members, step)?,
         }
         Ok(())
     }
@@ -58,15 +56,15 @@ impl MembershipManager {
         &self,
         from: &NodeId,
         cluster_id: ClusterId,
-    ) -> Result<(), RequestError> {
+    ) -> Result<(), Refusal> {
         match self.members() {
-            Some(members) if members.cluster_id != cluster_id => Err(RequestError::WrongCluster {
-                reason: format!(
+            Some(members) if members.cluster_id != cluster_id => {
+                Err(Refusal::wrong_cluster(format!(
                     "{from} belongs to the cluster with id {cluster_id}, this one has {}; give it \
                      another data folder, or the addresses of its own cluster",
                     members.cluster_id
-                ),
-            }),
+                )))
+            }
             _ => Ok(()),
         }
     }
@@ -75,12 +73,11 @@ impl MembershipManager {
     pub(crate) fn take_valid(
         &mut self,
         from: &NodeId,
-        msg: &Message,
         members: Members,
         step: &Step,
-    ) -> Result<(), RequestError> {
+    ) -> Result<(), Refusal> {
         self.check_cluster(from, members.cluster_id)?;
-        check_term(members.version, msg, step.wall_ms)?;
+        check_term(members.version, step.wall_ms)?;
         // Later changes are entries of the log: a single server must not override them.
         if self.members().is_none() {
             self.found(members, step);
@@ -109,11 +106,9 @@ impl MembershipManager {
         }
     }
 
-    /// Journals the first members. Returns the message that tells others.
-    pub(super) fn found(&mut self, members: Members, step: &Step) -> Message {
+    /// Journals the first members.
+    pub(super) fn found(&mut self, members: Members, step: &Step) {
         self.founding = Some(MembersContent::Valid { members });
-        let msg = self.founding_message();
-        step.log.append(&msg);
-        msg
+        step.log.append(&self.founding_record());
     }
 }

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::domain::ClusterId;
-use crate::error::RequestError;
 use crate::network::transport::Outbox;
+use crate::protocol::{Envelope, PeerMessage, Refusal};
 use crate::storage::MemoryLog;
 
 /// A server with its network and disk.
@@ -28,11 +28,13 @@ impl Stage {
         )
     }
 
-    fn hear(&mut self, from: &str, msg: &Message) -> Result<(), RequestError> {
+    fn hear(&mut self, from: &str, msg: &Envelope) -> Result<(), Refusal> {
         let from = from.into();
-        self.step(|manager, step| match msg.kind() {
-            Kind::Join => manager.handle_join(&from, msg, None, false, step),
-            _ => manager.handle_members(&from, msg, step),
+        let content = PeerMessage::of_log(msg)?.content;
+        self.step(|manager, step| match content {
+            PeerMessage::Join(join) => manager.handle_join(&from, join, None, false, step),
+            PeerMessage::Members(members) => manager.handle_members(&from, members, step),
+            other => panic!("{other:?}"),
         })
     }
 
@@ -56,9 +58,9 @@ fn member(id: &str, disk: u32) -> Member {
     Member { address: format!("{id}:7000").into(), disk_id: format!("{id}-{disk}") }
 }
 
-fn join(id: &str, disk: u32, cluster_id: Option<&str>) -> Message {
+fn join(id: &str, disk: u32, cluster_id: Option<&str>) -> Envelope {
     let cluster_id = cluster_id.map(cluster);
-    Message::of(Kind::Join, id).with_content(&Join { member: member(id, disk), cluster_id })
+    Envelope::typed("JOIN", id).with_content(&Join { member: member(id, disk), cluster_id })
 }
 
 fn members(cluster_id: &str, voters: &[&str]) -> Members {
@@ -67,15 +69,15 @@ fn members(cluster_id: &str, voters: &[&str]) -> Members {
     Members { cluster_id, version: 1, voters: voters.collect(), learners: BTreeMap::new() }
 }
 
-fn proposed(proposer: &str, cluster_id: &str, voters: &[&str]) -> Message {
+fn proposed(proposer: &str, cluster_id: &str, voters: &[&str]) -> Envelope {
     let members = members(cluster_id, voters);
-    Message::of(Kind::Members, proposer)
+    Envelope::typed("MEMBERS", proposer)
         .with_content(&MembersContent::Proposed { proposer: proposer.into(), members })
 }
 
-fn valid(cluster_id: &str, voters: &[&str]) -> Message {
+fn valid(cluster_id: &str, voters: &[&str]) -> Envelope {
     let members = members(cluster_id, voters);
-    Message::of(Kind::Members, "").with_content(&MembersContent::Valid { members })
+    Envelope::typed("MEMBERS", "").with_content(&MembersContent::Valid { members })
 }
 
 #[test]
@@ -92,7 +94,7 @@ fn the_lowest_id_proposes_when_all_were_heard_and_waits_for_every_disk() {
     };
     let cluster_id = members.cluster_id;
     let taken = MembersContent::Taken { cluster_id };
-    let taken = Message::of(Kind::Members, "").with_content(&taken);
+    let taken = Envelope::typed("MEMBERS", "").with_content(&taken);
     n1.hear("n2", &taken).unwrap();
     assert_eq!(n1.manager.members(), None, "n10 has not said that it has it");
     n1.hear("n10", &taken).unwrap();
@@ -167,13 +169,13 @@ fn a_server_of_another_cluster_is_refused_by_its_name() {
     n2.hear("n1", &valid("a", &["n1", "n2"])).unwrap();
     n2.hear("n1", &join("n1", 1, Some("a"))).unwrap();
     let error = n2.hear("n7", &join("n7", 1, Some("b"))).unwrap_err();
-    assert_eq!(error.code(), "WRONG_CLUSTER");
+    assert_eq!(error.code.as_str(), "WRONG_CLUSTER");
     assert!(
         error.to_string().contains("n7 belongs to the cluster with id 000000000000000b"),
         "{error}"
     );
     let error = n2.hear("n7", &valid("b", &["n2", "n7"])).unwrap_err();
-    assert_eq!(error.code(), "WRONG_CLUSTER");
+    assert_eq!(error.code.as_str(), "WRONG_CLUSTER");
 }
 
 #[test]

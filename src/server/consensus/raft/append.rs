@@ -10,9 +10,9 @@
 use std::cmp::Ordering;
 
 use super::{RaftNode, Role, Step};
-use crate::domain::raft_content::AppendEntries;
-use crate::domain::{Entry, Incarnation, Index, Kind, NodeId, Term};
-use crate::error::RequestError;
+use crate::domain::{Incarnation, Index, NodeId, Term};
+use crate::protocol::content::raft::AppendEntries;
+use crate::protocol::{Entry, PeerMessage, Refusal};
 use crate::server::planted;
 
 /// The index of an entry, the number of its term, and the leader of that term if it is known.
@@ -29,7 +29,7 @@ impl RaftNode {
         from: &NodeId,
         content: AppendEntries,
         step: &Step,
-    ) -> Result<(), RequestError> {
+    ) -> Result<(), Refusal> {
         let AppendEntries::Request {
             term,
             leader,
@@ -156,7 +156,7 @@ impl RaftNode {
             round: self.following.round,
             disk: self.disk.clone(),
         };
-        self.send_when_durable(to, Kind::AppendEntries, &content);
+        self.send_when_durable(to, PeerMessage::AppendEntries(content));
     }
 
     /// Tells the leader up to which index this log matches its own and is on disk, in one answer for all requests since
@@ -181,12 +181,12 @@ impl RaftNode {
             round: self.following.round,
             disk: self.disk.clone(),
         };
-        step.cm.send_to_node(&leader, &self.message(Kind::AppendEntries, &content));
+        step.cm.send_to_node(&leader, &self.message(PeerMessage::AppendEntries(content)));
     }
 }
 
 /// Checks that `entries` can follow `prev` in the log of a leader in `term`.
-fn check_entries(prev: Index, term: u64, entries: &[Entry]) -> Result<(), RequestError> {
+fn check_entries(prev: Index, term: u64, entries: &[Entry]) -> Result<(), Refusal> {
     for (seq, entry) in (prev + 1..).zip(entries) {
         let of_term = entry.term.as_ref().map_or(0, |term| term.counter);
         if entry.seq != Some(seq) || of_term > term {
@@ -194,7 +194,7 @@ fn check_entries(prev: Index, term: u64, entries: &[Entry]) -> Result<(), Reques
                 "place {seq} of a leader's log in term {term} cannot hold an entry of place {:?} and term {of_term}",
                 entry.seq
             );
-            return Err(RequestError::InvalidField { message_id: String::new(), reason });
+            return Err(Refusal::invalid(reason));
         }
     }
     Ok(())

@@ -29,8 +29,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use super::{RaftNode, Role, Step};
-use crate::domain::raft_content::{NewLeader, RequestVote};
-use crate::domain::{Index, Kind, NodeId};
+use crate::domain::{Index, NodeId};
+use crate::protocol::PeerMessage;
+use crate::protocol::content::raft::{NewLeader, RequestVote};
 
 /// Who campaigns first when there is no leader.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -182,7 +183,7 @@ impl RaftNode {
     pub(super) fn take_over_campaign(&mut self, from: &NodeId, asked: u64, step: &Step) {
         let term = self.current_term;
         let refusal = RequestVote::Answer { term, asked, vote_granted: false, pre_vote: true };
-        self.send_when_durable(from, Kind::ElectionOk, &refusal);
+        self.send_when_durable(from, PeerMessage::BullyRefusal(refusal));
         if let Role::PreCandidate(votes) | Role::Candidate(votes) = &mut self.role {
             // It refused because it still heard the leader.
             if votes.get(from) == Some(&false) {
@@ -214,7 +215,7 @@ impl RaftNode {
         leading.announced = true;
         let others: Vec<NodeId> = leading.progress.keys().cloned().collect();
         let Some(term) = self.leader.term().cloned() else { return };
-        let msg = self.message(Kind::Coordinator, &NewLeader { term });
+        let msg = self.message(PeerMessage::NewLeader(NewLeader { term }));
         others.iter().for_each(|node_id| step.cm.send_to_node(node_id, &msg));
     }
 

@@ -1,8 +1,9 @@
 //! The members according to the log: each MEMBERS entry takes effect when it is appended (thesis 4.1).
 
-use crate::domain::content::MembersContent;
-use crate::domain::raft_content::Configuration;
-use crate::domain::{Index, Kind, Message};
+use crate::domain::Index;
+use crate::protocol::Message;
+use crate::protocol::content::MembersContent;
+use crate::protocol::content::raft::Configuration;
 
 /// The configurations in the log, each with the index of its entry.
 #[derive(Debug, Default)]
@@ -38,12 +39,10 @@ impl Configurations {
     pub(super) fn appended(&mut self, entry: &Message) {
         let Some(seq) = entry.seq else { return };
         self.cut_after(seq - 1);
-        if entry.kind() != Kind::Members {
-            return;
-        }
-        if let Ok(configuration) = entry.content.parse() {
+
+        if let Some(configuration) = entry.configuration() {
             self.history.push((seq, configuration));
-        } else if let Ok(MembersContent::Valid { members }) = entry.content.parse() {
+        } else if let Some(MembersContent::Valid { members }) = entry.members_note() {
             // The `sequencer` of data format 0 wrote this.
             self.history.push((seq, members.configuration()));
         }

@@ -30,8 +30,8 @@ use std::time::Instant;
 use super::append::id_of;
 use super::progress::Progress;
 use super::{RaftNode, Role};
-use crate::domain::raft_content::SnapshotHead;
 use crate::domain::{Index, NodeId};
+use crate::protocol::content::raft::SnapshotHead;
 use crate::server::consensus::majority_of;
 
 /// A voter counts for a leader if it has confirmed the leader's log in one of the last rounds. A leader that was suspended, or cut off,

@@ -12,8 +12,9 @@ use std::time::Instant;
 
 use super::leader::LeaderState;
 use super::{RaftNode, Role, Step};
-use crate::domain::raft_content::RequestVote;
-use crate::domain::{Index, Kind, Message, NodeId};
+use crate::domain::{Index, NodeId};
+use crate::protocol::content::raft::RequestVote;
+use crate::protocol::{Message, PeerMessage, RecordType};
 use crate::server::planted;
 
 /// The answers to a candidate: whether each server votes for it.
@@ -29,7 +30,7 @@ impl RaftNode {
     pub(super) fn vote_record(&self) -> Message {
         let content =
             RequestVote::Voted { term: self.current_term, voted_for: self.voted_for.clone() };
-        self.message(Kind::RequestVote, &content)
+        self.record(RecordType::RequestVote, &content)
     }
 
     /// Randomised, so that two servers rarely campaign at once and split the votes (5.2). The Bully policy needs no
@@ -158,8 +159,8 @@ impl RaftNode {
             transfer,
         };
         let asks_bully = pre_vote && self.is_bully();
-        let message_type = if asks_bully { Kind::Election } else { Kind::RequestVote };
-        self.send_when_durable(node_id, message_type, &content);
+        let question = if asks_bully { PeerMessage::BullyVote } else { PeerMessage::RequestVote };
+        self.send_when_durable(node_id, question(content.clone()));
     }
 
     pub(super) fn handle_request_vote(&mut self, from: &NodeId, content: RequestVote, step: &Step) {
@@ -215,7 +216,7 @@ impl RaftNode {
         // The answer has this server's own term, even if that is lower: see the module documentation, "Pre-vote".
         let content =
             RequestVote::Answer { term: self.current_term, asked: term, vote_granted, pre_vote };
-        self.send_when_durable(from, Kind::RequestVote, &content);
+        self.send_when_durable(from, PeerMessage::RequestVote(content));
     }
 
     /// Votes for `candidate` in `term`, if the rules of 5.2 and 5.4.1 allow it. Its log ends at `end`. A higher term has

@@ -12,8 +12,9 @@
 
 use super::progress::Flow;
 use super::{RaftNode, Snapshot, Step};
-use crate::domain::raft_content::{HexBytes, InstallSnapshot, SnapshotHead};
-use crate::domain::{Index, Kind, NodeId};
+use crate::domain::{Index, NodeId};
+use crate::protocol::content::raft::{HexBytes, InstallSnapshot, SnapshotHead};
+use crate::protocol::{PeerMessage, RecordType};
 
 /// Size of a chunk, in bytes: half a megabyte in hex digits, below the limit of a frame.
 pub(super) const CHUNK_BYTES: usize = 256 * 1024;
@@ -29,7 +30,7 @@ impl RaftNode {
             offset: *offset as u64,
             data: HexBytes(snapshot.state.get(*offset, self.tuning.chunk_bytes)),
         };
-        step.cm.send_to_node(node_id, &self.message(Kind::InstallSnapshot, &content));
+        step.cm.send_to_node(node_id, &self.message(PeerMessage::InstallSnapshot(content)));
     }
 
     pub(super) fn handle_install_snapshot(
@@ -55,7 +56,7 @@ impl RaftNode {
                     offset: here,
                     disk: self.disk.clone(),
                 };
-                self.send_when_durable(from, Kind::InstallSnapshot, &content);
+                self.send_when_durable(from, PeerMessage::InstallSnapshot(content));
             }
             InstallSnapshot::Answer { term, last_included_index, offset, disk } => {
                 if !self.is_current(term, step) {
@@ -155,7 +156,7 @@ impl RaftNode {
     pub(super) fn write_due_marker(&mut self, step: &Step) {
         let Some(head) = self.snapshots.take_to_mark() else { return };
         let seq = head.last_included_index;
-        let record = self.message(Kind::InstallSnapshot, &InstallSnapshot::Installed { head });
+        let record = self.record(RecordType::InstallSnapshot, &InstallSnapshot::Installed { head });
         self.journal.records.wrote(seq, step.log.append(&record));
     }
 }

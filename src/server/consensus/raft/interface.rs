@@ -6,9 +6,8 @@
 use std::time::{Duration, Instant};
 
 use super::{RaftNode, Role};
-use crate::domain::request_checks::parse;
-use crate::domain::{Entry, Index, Kind, Message, NodeId, Term};
-use crate::error::RequestError;
+use crate::domain::{Index, NodeId, Term};
+use crate::protocol::{Entry, Message, PeerMessage, Refusal};
 use crate::server::ServerState;
 use crate::server::consensus::APPLIED_MAX;
 use crate::server::step::Step;
@@ -22,19 +21,21 @@ impl RaftNode {
     pub fn handle_message(
         &mut self,
         from: &NodeId,
-        msg: &Message,
+        content: PeerMessage,
         step: &Step,
-    ) -> Result<(), RequestError> {
+    ) -> Result<(), Refusal> {
         self.bully.heard(from);
-        match msg.kind() {
-            Kind::RequestVote | Kind::Election => {
-                self.handle_request_vote(from, parse(msg)?, step);
+        match content {
+            PeerMessage::RequestVote(vote) | PeerMessage::BullyVote(vote) => {
+                self.handle_request_vote(from, vote, step);
             }
-            Kind::ElectionOk => self.handle_election_ok(&parse(msg)?, step),
-            Kind::AppendEntries => self.handle_append_entries(from, parse(msg)?, step)?,
-            Kind::InstallSnapshot => self.handle_install_snapshot(from, parse(msg)?, step),
-            Kind::TimeoutNow => self.handle_timeout_now(&parse(msg)?, step),
-            Kind::ReadIndex => self.handle_read_index(from, parse(msg)?, step),
+            PeerMessage::BullyRefusal(refusal) => self.handle_election_ok(&refusal, step),
+            PeerMessage::AppendEntries(append) => self.handle_append_entries(from, append, step)?,
+            PeerMessage::InstallSnapshot(install) => {
+                self.handle_install_snapshot(from, install, step);
+            }
+            PeerMessage::TimeoutNow(request) => self.handle_timeout_now(&request, step),
+            PeerMessage::ReadIndex(read) => self.handle_read_index(from, read, step),
             // COORDINATOR only informs.
             _ => {}
         }

@@ -9,7 +9,8 @@
 
 use std::collections::VecDeque;
 
-use crate::domain::{Index, Message, NodeId};
+use crate::domain::{Index, NodeId};
+use crate::protocol::{Message, PeerMessage};
 use crate::server::consensus::record_index::RecordIndex;
 use crate::server::planted;
 use crate::storage::LogIndex;
@@ -24,7 +25,7 @@ pub(super) struct Journal {
     /// The record of each entry, for the entries that are kept.
     pub(super) records: RecordIndex,
     /// Messages that must not be sent before a record of term and vote is synced, in the order of records.
-    waiting: VecDeque<(LogIndex, NodeId, Message)>,
+    waiting: VecDeque<(LogIndex, NodeId, Message<PeerMessage>)>,
     /// The first record still needed after a snapshot was saved, until the others are removed.
     first_needed: Option<LogIndex>,
     /// Why this server cannot continue with its log: what is missing on disk, or how the leader's log differs.
@@ -77,12 +78,12 @@ impl Journal {
     }
 
     /// Queues `msg` until the current term and vote are on disk.
-    pub(super) fn send_when_durable(&mut self, to: &NodeId, msg: Message) {
+    pub(super) fn send_when_durable(&mut self, to: &NodeId, msg: Message<PeerMessage>) {
         self.waiting.push_back((self.vote, to.clone(), msg));
     }
 
     /// The next message that may be sent.
-    pub(super) fn pop_ready(&mut self) -> Option<(NodeId, Message)> {
+    pub(super) fn pop_ready(&mut self) -> Option<(NodeId, Message<PeerMessage>)> {
         let is_ready = |record| record <= self.synced || planted::vote_before_sync();
         self.waiting.pop_front_if(|(record, ..)| is_ready(*record)).map(|(_, to, msg)| (to, msg))
     }
@@ -108,14 +109,17 @@ mod tests {
     #[test]
     fn a_promise_waits_for_its_record() {
         let mut journal = Journal::default();
-        let msg = Message::of(crate::domain::Kind::RequestVote, "n1");
+        let msg = Message::new("n1", PeerMessage::Pulse);
+        let ready =
+            |journal: &mut Journal| journal.pop_ready().map(|(to, msg)| (to, msg.to_envelope()));
+        let sent = Some(("n2".into(), msg.to_envelope()));
         journal.send_when_durable(&"n2".into(), msg.clone());
-        assert_eq!(journal.pop_ready(), Some(("n2".into(), msg.clone())), "nothing was promised");
+        assert_eq!(ready(&mut journal), sent, "nothing was promised");
         journal.vote = 1;
-        journal.send_when_durable(&"n2".into(), msg.clone());
-        assert_eq!(journal.pop_ready(), None);
+        journal.send_when_durable(&"n2".into(), msg);
+        assert_eq!(ready(&mut journal), None);
         assert!(!journal.vote_is_durable());
         journal.synced = 1;
-        assert_eq!(journal.pop_ready(), Some(("n2".into(), msg)));
+        assert_eq!(ready(&mut journal), sent);
     }
 }

@@ -14,10 +14,10 @@ use super::progress::{Flow, Progress};
 use super::reads::Read;
 use super::transfer::Transfer;
 use super::{RaftNode, Role, Step};
-use crate::domain::checked::check_numbers;
-use crate::domain::content::TermStart;
-use crate::domain::raft_content::{AppendEntries, Configuration};
-use crate::domain::{Content, Frame, Index, Kind, Message, NodeId, Term};
+use crate::domain::{Index, NodeId, Term};
+use crate::protocol::content::TermStart;
+use crate::protocol::content::raft::{AppendEntries, Configuration};
+use crate::protocol::{Content, Frame, Message, PeerMessage, RecordType};
 use crate::server::consensus::size_of_entry;
 use crate::server::planted;
 use crate::server::settings::AckRule;
@@ -85,16 +85,14 @@ impl RaftNode {
     /// Appends `msg` as the next entry of the current term. The leader's disk writes it while it is sent to the
     /// followers (thesis 10.2.1).
     pub(super) fn append_own(&mut self, mut msg: Message, step: &Step) -> Index {
-        if msg.kind() == Kind::Noop {
-            let (start, previous_term) = (msg.content.parse(), self.log.last_term().cloned());
+        if msg.record_type() == RecordType::Noop {
+            let (start, previous_term) = (msg.term_start(), self.log.last_term().cloned());
             msg = msg.with_content(&TermStart { previous_term, ..start.unwrap_or_default() });
         }
         // No follower could read such an entry, and this server could not start again.
-        if let Content::Object(json) = &msg.content
-            && let Err(fault) = check_numbers(json.get().as_bytes())
-        {
-            log::error!("a {} is left empty: {fault}; please report this", msg.kind());
-            msg.content = Content::Empty;
+        if let Err(fault) = msg.content.check_numbers() {
+            log::error!("a {} is left empty: {fault}; please report this", msg.record_type());
+            msg.content = Content::empty(msg.record_type());
         }
         let term = Term { counter: self.current_term, leader: self.incarnation.clone() };
         let entry = self.log.append(msg, term);
@@ -293,7 +291,7 @@ impl RaftNode {
             holders: if let Role::Leader(leading) = &self.role { leading.holders } else { 0 },
             leader_synced,
         };
-        let frame = self.message(Kind::AppendEntries, &content).to_frame();
+        let frame = self.message(PeerMessage::AppendEntries(content)).to_frame();
         Some(Request { prev, full, end, bytes, frame })
     }
 

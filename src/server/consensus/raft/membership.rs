@@ -18,8 +18,9 @@ use std::collections::BTreeMap;
 use std::time::Instant;
 
 use super::{RaftNode, Role, Step};
-use crate::domain::raft_content::{Configuration, Learner};
-use crate::domain::{Index, Kind, NodeId};
+use crate::domain::{Index, NodeId};
+use crate::protocol::RecordType;
+use crate::protocol::content::raft::{Configuration, Learner};
 use crate::server::consensus::founding::names;
 use crate::server::consensus::majority_of;
 use crate::server::planted;
@@ -93,7 +94,7 @@ impl RaftNode {
         self.may_change()?;
         let next = changed(self.configuration(), change)?;
         self.can_decide(change, &next, step.now)?;
-        let seq = self.append_own(self.message(Kind::Members, &next), step);
+        let seq = self.append_own(self.record(RecordType::Members, &next), step);
         self.follow_configuration(step.now);
         if let MembershipChange::AddLearner { node_id, promote: true, .. } = change
             && let Role::Leader(leading) = &mut self.role
@@ -116,7 +117,7 @@ impl RaftNode {
         let alone = Configuration { voters, removed, ..Configuration::default() };
         (self.current_term, self.voted_for) = (self.current_term + 1, Some(self.id.clone()));
         self.write_vote(step);
-        self.append_own(self.message(Kind::Members, &alone), step);
+        self.append_own(self.record(RecordType::Members, &alone), step);
     }
 
     /// Whether the configuration may be changed now.

@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::RaftNode;
 use crate::domain::ClusterId;
-use crate::domain::content::Members;
+use crate::protocol::content::Members;
 
 /// The cluster of a log or a snapshot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -16,8 +16,9 @@
 use std::time::Instant;
 
 use super::{RaftNode, Role, Step};
-use crate::domain::raft_content::ReadIndex;
-use crate::domain::{Incarnation, Index, Kind, NodeId};
+use crate::domain::{Incarnation, Index, NodeId};
+use crate::protocol::PeerMessage;
+use crate::protocol::content::raft::ReadIndex;
 use crate::server::planted;
 
 /// A read request that waits at the leader.
@@ -114,7 +115,7 @@ impl RaftNode {
             return self.add_read(None, token, step);
         }
         let content = ReadIndex::Request { reader: self.incarnation.clone(), token };
-        step.cm.send_to_node(&leader, &self.message(Kind::ReadIndex, &content));
+        step.cm.send_to_node(&leader, &self.message(PeerMessage::ReadIndex(content)));
     }
 
     pub(super) fn handle_read_index(&mut self, from: &NodeId, content: ReadIndex, step: &Step) {
@@ -150,7 +151,7 @@ impl RaftNode {
                 continue;
             };
             let content = ReadIndex::Answer { reader, token, index };
-            step.cm.send_to_node(&from, &self.message(Kind::ReadIndex, &content));
+            step.cm.send_to_node(&from, &self.message(PeerMessage::ReadIndex(content)));
         }
         if asks {
             self.heartbeat(step);

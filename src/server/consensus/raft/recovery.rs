@@ -14,10 +14,11 @@
 //! empty, as a *wiped* one: see [`RaftNode::recovered`].
 
 use super::{RaftNode, Snapshot};
-use crate::domain::content::MembersContent;
+use crate::domain::Index;
 use crate::domain::ids::renewed_id;
-use crate::domain::raft_content::{InstallSnapshot, RequestVote, SnapshotHead};
-use crate::domain::{Entry, Index, Kind, Message};
+use crate::protocol::content::MembersContent;
+use crate::protocol::content::raft::{InstallSnapshot, RequestVote, SnapshotHead};
+use crate::protocol::{Entry, Message, RecordType};
 use crate::storage::LogIndex;
 use crate::storage::snapshot::Contents;
 
@@ -36,25 +37,25 @@ impl RaftNode {
     /// Replays the next record of the journal, before the server starts. All replayed records are on disk.
     pub fn recover(&mut self, record: Message) {
         let index = self.journal.replay();
-        match record.kind() {
-            Kind::RequestVote => {
+        match record.record_type() {
+            RecordType::RequestVote => {
                 let is_own = |id: &str| id == self.id.as_str();
                 if !is_own(&record.sender_id)
                     && !renewed_id(&record.sender_id).is_some_and(|id| is_own(&id))
                 {
                     self.journal.mark_lost(format!("this is the log of {}", record.sender_id));
                 }
-                if let Ok(RequestVote::Voted { term, voted_for }) = record.content.parse() {
+                if let Some(RequestVote::Voted { term, voted_for }) = record.vote() {
                     (self.current_term, self.voted_for) = (term, voted_for);
                 }
             }
-            Kind::InstallSnapshot => {
-                if let Ok(InstallSnapshot::Installed { head }) = record.content.parse() {
+            RecordType::InstallSnapshot => {
+                if let Some(InstallSnapshot::Installed { head }) = record.installation() {
                     self.recover_installed(head, index);
                 }
             }
-            Kind::Members if record.seq.is_none() => {
-                if let Ok(MembersContent::Valid { members }) = record.content.parse() {
+            RecordType::Members if record.seq.is_none() => {
+                if let Some(MembersContent::Valid { members }) = record.members_note() {
                     self.origins.set_own(Some(&members));
                 }
             }

@@ -8,8 +8,9 @@
 use std::time::Instant;
 
 use super::{RaftNode, Role, Step};
-use crate::domain::raft_content::TimeoutNow;
-use crate::domain::{Kind, NodeId};
+use crate::domain::NodeId;
+use crate::protocol::PeerMessage;
+use crate::protocol::content::raft::TimeoutNow;
 
 /// A leadership transfer in progress.
 #[derive(Debug)]
@@ -85,7 +86,7 @@ impl RaftNode {
 
     pub(super) fn send_timeout_now(&self, to: &NodeId, step: &Step) {
         let content = TimeoutNow { term: self.current_term };
-        step.cm.send_to_node(to, &self.message(Kind::TimeoutNow, &content));
+        step.cm.send_to_node(to, &self.message(PeerMessage::TimeoutNow(content)));
     }
 
     pub(super) fn handle_timeout_now(&mut self, request: &TimeoutNow, step: &Step) {

@@ -3,8 +3,8 @@
 //! A server refuses guests as long as any server refused them when the two last met. That server may since have stopped, or been removed.
 //! The shell keeps the list [on disk](crate::storage::refusers). A rolling restart still changes the setting, in both directions.
 
-use crate::domain::RequestError;
-use crate::domain::content::Hello;
+use crate::protocol::Refusal;
+use crate::protocol::content::Hello;
 use crate::server::core::Core;
 use crate::server::core::neighbours::SERVERS_MAX;
 use crate::server::settings::Admission;
@@ -53,8 +53,7 @@ impl Core {
             .collect();
         for (session, conn, name) in guests {
             self.session_left(&session, step);
-            let message_id = String::new();
-            self.refuse(conn, &RequestError::PasswordNeeded { message_id, name }, step);
+            self.refuse(conn, "", &Refusal::password_needed(&name), step);
         }
     }
 }

@@ -222,16 +222,8 @@ fn a_heartbeat_carries_the_term_and_the_version_of_the_map() {
     detector().send_heartbeat(&outbox, None, Some(&term));
     for sent in outbox.take() {
         let Sent::ToNode(_, msg) = sent else { panic!("{sent:?}") };
-        assert_eq!((msg.kind(), msg.sender_id.as_str()), (Kind::Heartbeat, "n1"));
-        let expected = Heartbeat {
-            clock_ms: None,
-            term: Some(term.clone()),
-            metadata: None,
-            synced: None,
-            kept: None,
-            storage: None,
-            disk_full: false,
-        };
+        assert_eq!((msg.type_name(), msg.sender_id.as_str()), ("HEARTBEAT", "n1"));
+        let expected = Heartbeat { term: Some(term.clone()), ..Heartbeat::default() };
         assert_eq!(msg.content.parse::<Heartbeat>().unwrap(), expected);
     }
 }

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crate::domain::{Message, RequestError};
+use crate::protocol::Refusal;
 use crate::server::core::limits::Writer;
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{Core, Handled};
 use crate::server::settings::ClientLimits;
 
 /// How many rooms each user may always create while `rooms_max` is not reached. Users with more rooms leave the last
@@ -17,9 +17,13 @@ const LOOK_INTERVAL: Duration = Duration::from_secs(60);
 impl Core {
     /// Whether `session` may join the room in `msg`, which either `exists` or may be created. The cluster has
     /// `rooms` rooms. Two servers may create the last allowed room at the same time.
-    pub(crate) fn may_enter(&mut self, request: Request, exists: bool, rooms: usize) -> Handled {
-        let Request { session, msg, .. } = request;
-        let room_id = msg.room_id.as_str();
+    pub(crate) fn may_enter(
+        &mut self,
+        session: &str,
+        room_id: &str,
+        exists: bool,
+        rooms: usize,
+    ) -> Handled {
         let ClientLimits { rooms_max, rooms_per_user, .. } = self.config.limits;
         // When it leaves, all members of its rooms are notified in one step.
         let is_in_enough = self.presence.get(session).is_some_and(|info| {
@@ -27,23 +31,23 @@ impl Core {
             info.rooms.len() >= rooms_per_user && !is_in
         });
         if is_in_enough {
-            return self.too_many_rooms(msg, "--rooms-per-user", rooms_per_user);
+            return self.too_many_rooms("--rooms-per-user", rooms_per_user);
         }
         if exists {
             return Ok(());
         }
         let free = rooms_max.saturating_sub(rooms);
         if free == 0 {
-            return self.too_many_rooms(msg, "--rooms-max", rooms_max);
+            return self.too_many_rooms("--rooms-max", rooms_max);
         }
         // The limit shrinks with the free rooms, so a person with many names cannot take all of them.
-        self.may_make(session, msg, ROOMS_FEW.max(free / 4))
+        self.may_make(session, room_id, ROOMS_FEW.max(free / 4))
     }
 
     /// Whether `session` may make the room or begin the conversation in `msg`. Both use memory on all servers. `few` is a
     /// limit besides `rooms_per_user`.
-    pub(crate) fn may_make(&mut self, session: &str, msg: &Message, few: usize) -> Handled {
-        if self.quotas.rooms_made.makers.contains_key(&msg.room_id) {
+    pub(crate) fn may_make(&mut self, session: &str, room_id: &str, few: usize) -> Handled {
+        if self.quotas.rooms_made.makers.contains_key(room_id) {
             // It waits for its host, or for its first message.
             return Ok(());
         }
@@ -51,19 +55,18 @@ impl Core {
         let makers: Vec<Writer> = self.writers(session).collect();
         let made = makers.iter().filter_map(|maker| self.quotas.rooms_made.counts.get(maker)).max();
         if made.is_some_and(|made| *made >= most) {
-            return self.too_many_rooms(msg, "--rooms-per-user", most);
+            return self.too_many_rooms("--rooms-per-user", most);
         }
         if made.is_some_and(|made| *made >= few) {
-            return self.too_many_rooms(msg, "--rooms-max", few);
+            return self.too_many_rooms("--rooms-max", few);
         }
-        self.quotas.rooms_made.note(&msg.room_id, makers);
+        self.quotas.rooms_made.note(room_id, makers);
         Ok(())
     }
 
-    fn too_many_rooms(&mut self, msg: &Message, setting: &'static str, rooms: usize) -> Handled {
+    fn too_many_rooms(&mut self, setting: &'static str, rooms: usize) -> Handled {
         self.quotas.rooms_made.refused += 1;
-        Err(RequestError::TooManyRooms { message_id: msg.message_id.clone(), setting, rooms }
-            .into())
+        Err(Refusal::too_many_rooms(setting, rooms))
     }
 }
 

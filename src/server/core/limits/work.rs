@@ -28,12 +28,11 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::domain::request_checks::invalid;
-use crate::domain::{Chat, Content, Kind};
 use crate::network::ConnId;
 use crate::network::fairness::{Bucket, Buckets, Drain, remote_source};
+use crate::protocol::{Body, Chat, Refusal};
 use crate::server::core::connections::{Conn, Role};
-use crate::server::core::{Core, Handled, Request, not_ready};
+use crate::server::core::{Core, Handled, not_ready};
 use crate::server::step::Step;
 
 /// The longest content of a request other than CHAT, in bytes. It is parsed while others wait. A room position with
@@ -189,35 +188,37 @@ impl Core {
 
     /// Whether `msg` of a client or a stranger may be handled now, considering its length and the work that `conn`
     /// requested.
-    pub(crate) fn may_ask(&mut self, request: Request) -> Handled {
-        let Request { conn, session, msg, step, .. } = request;
-        let bytes = if let Content::Object(raw) = &msg.content { raw.get().len() } else { 0 };
-        let is_goodbye = msg.kind() == Kind::ClientLeave && bytes <= SHORT_BYTES;
+    pub(crate) fn may_ask(
+        &mut self,
+        conn: ConnId,
+        has_joined: bool,
+        content: &impl Body,
+        step: &Step,
+    ) -> Handled {
+        let bytes = content.bytes();
+        let is_goodbye = content.type_name() == "CLIENT_LEAVE" && bytes <= SHORT_BYTES;
         if is_goodbye || self.conns.get(&conn).is_some_and(|conn| conn.is_operator) {
             return Ok(());
         }
-        self.may_go_on(conn, &msg.message_id, step)?;
+        self.may_go_on(conn, step)?;
         if bytes > SHORT_BYTES {
             // It was read, and is parsed under the node's lock.
             self.charge(conn, (bytes - SHORT_BYTES) as u64 / TEXT_BYTES, step);
         }
-        let bytes_max = if session.is_empty() { STRANGER_BYTES_MAX } else { REQUEST_BYTES_MAX };
+        let bytes_max = if has_joined { REQUEST_BYTES_MAX } else { STRANGER_BYTES_MAX };
         if bytes > bytes_max {
             let reason = format!("content has {bytes} bytes, the limit is {bytes_max}");
-            return Err(invalid(msg, &reason).into());
+            return Err(Refusal::invalid(reason));
         }
         Ok(())
     }
 
     /// Whether the next message of `conn` may be handled now, considering the work that it requested before.
-    pub(crate) fn may_go_on(&mut self, id: ConnId, message_id: &str, step: &Step) -> Handled {
+    pub(crate) fn may_go_on(&mut self, id: ConnId, step: &Step) -> Handled {
         let drain = self.drain(step);
         let Some(conn) = self.conns.get_mut(&id) else { return Ok(()) };
         if self.quotas.work.hold_up(conn, drain) {
-            return Err(not_ready(
-                message_id,
-                "this connection exceeds its share of the server's time",
-            ));
+            return Err(not_ready("this connection exceeds its share of the server's time"));
         }
         Ok(())
     }

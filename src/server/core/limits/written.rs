@@ -18,11 +18,11 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::domain::content::Limit;
-use crate::domain::refusal_text::text;
-use crate::domain::{RefusedRequest, RequestError};
+use crate::domain::sentence::text;
 use crate::network::ConnId;
 use crate::network::fairness::{Bucket, Buckets, Drain, remote_source};
+use crate::protocol::Refusal;
+use crate::protocol::content::Limit;
 use crate::server::core::{Core, Handled};
 use crate::server::settings::ClientLimits;
 use crate::server::step::Step;
@@ -162,7 +162,7 @@ impl Core {
     }
 
     /// Whether the server has the memory to store the message `message_id` of `session`.
-    pub(super) fn may_store(&mut self, session: &str, message_id: &str) -> Handled {
+    pub(super) fn may_store(&mut self, session: &str) -> Handled {
         let (memory, most) = (self.quotas.written.memory, self.config.limits.history_memory_max);
         if memory < most / 2 || memory < most && self.has_logged_in(session) {
             return Ok(());
@@ -176,19 +176,18 @@ impl Core {
         if self.quotas.written.refused_for_memory.is_power_of_two() {
             log::warn!("{text}; {MEMORY_REMEDY}");
         }
-        Err(RefusedRequest::limit(message_id, text, "--history-memory-max").into())
+        Err(Refusal::limit_of(text, "--history-memory-max"))
     }
 
     /// Whether the user of `session` may write more.
-    pub(crate) fn may_write(&mut self, session: &str, message_id: &str, step: &Step) -> Handled {
+    pub(crate) fn may_write(&mut self, session: &str, step: &Step) -> Handled {
         let mut writers = self.writers(session);
         let Some(writer) = writers.find(|writer| self.quotas.written.is_over(writer, step.now))
         else {
             // Nobody could see this writer, or remove it from a room.
             let reason = "this session can only read, because a limit was reached when it logged in; connect again";
-            let unseen =
-                || RequestError::NotReady { message_id: message_id.into(), reason: reason.into() };
-            return Ok(self.presence.get(session).map(drop).ok_or_else(unseen)?);
+            let unseen = || Refusal::not_ready(reason);
+            return self.presence.get(session).map(drop).ok_or_else(unseen);
         };
         let bytes = self.quotas.written.allowance(&writer, &self.config.limits);
         let setting = if bytes < self.config.limits.bytes_per_day {
@@ -216,7 +215,7 @@ impl Core {
         if self.quotas.written.refused.is_power_of_two() {
             log::warn!("{text} ({setting})");
         }
-        Err(RefusedRequest::limit(message_id, text, setting).into())
+        Err(Refusal::limit_of(text, setting))
     }
 
     /// Counts `messages` messages of `session`, whose texts have `bytes` bytes in total.

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::domain::content::{self, Profile, SessionPresence, UserStatus};
 use crate::domain::{Incarnation, NodeId};
+use crate::protocol::content::{self, Profile, SessionPresence, UserStatus};
 
 /// A user's session on any server.
 #[derive(Clone, Debug, PartialEq, Eq)]

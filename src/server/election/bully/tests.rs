@@ -5,15 +5,16 @@ use std::time::Duration;
 
 use super::*;
 use crate::network::transport::Outbox;
+use crate::protocol::Envelope;
 use crate::testing::start;
 
 /// Servers that all know each other, with links that keep order but have random delays.
 struct Cluster {
     nodes: BTreeMap<NodeId, BullyElection>,
-    links: BTreeMap<(NodeId, NodeId), VecDeque<Message>>,
+    links: BTreeMap<(NodeId, NodeId), VecDeque<Envelope>>,
     rng: fastrand::Rng,
     now: Instant,
-    sent: BTreeMap<Kind, u64>,
+    sent: BTreeMap<&'static str, u64>,
 }
 
 impl Cluster {
@@ -42,7 +43,7 @@ impl Cluster {
         let Some(node) = self.nodes.get_mut(id) else { return };
         act(node, self.now, &outbox);
         for (to, msg) in outbox.take_to_nodes() {
-            *self.sent.entry(msg.kind()).or_default() += 1;
+            *self.sent.entry(msg.type_name()).or_default() += 1;
             let to = to.expect("each message has one receiver");
             self.links.entry((id.clone(), to)).or_default().push_back(msg);
         }
@@ -61,7 +62,9 @@ impl Cluster {
         let chosen = self.rng.usize(..self.links.len());
         let (link, queue) = self.links.iter_mut().nth(chosen).unwrap();
         let (to, msg) = (link.1.clone(), queue.pop_front().unwrap());
-        self.step(&to, |node, now, cm| node.handle_message(&msg, now, cm));
+        self.step(&to, |node, now, cm| {
+            node.handle_message(&PeerMessage::of_ring(&msg).unwrap(), now, cm);
+        });
         true
     }
 
@@ -135,18 +138,18 @@ fn term(counter: u64, leader: &str) -> Term {
     Term { counter, leader: Incarnation::new(&leader.into(), 1, 0) }
 }
 
-fn question(candidate: &str, counter: u64) -> Message {
+fn question(candidate: &str, counter: u64) -> Envelope {
     let question = Question { candidate: candidate.into(), counter };
-    Message::of(Kind::Election, candidate).with_content(&question)
+    Envelope::typed("ELECTION", candidate).with_content(&question)
 }
 
-fn ok(id: &str, counter: u64) -> Message {
-    Message::of(Kind::ElectionOk, id).with_content(&ElectionOk { id: id.into(), counter })
+fn ok(id: &str, counter: u64) -> Envelope {
+    Envelope::typed("ELECTION_OK", id).with_content(&ElectionOk { id: id.into(), counter })
 }
 
-fn coordinator(counter: u64, leader: &str) -> Message {
+fn coordinator(counter: u64, leader: &str) -> Envelope {
     let news = Coordinator { term: term(counter, leader), address: format!("{leader}:1").into() };
-    Message::of(Kind::Coordinator, leader).with_content(&news)
+    Envelope::typed("COORDINATOR", leader).with_content(&news)
 }
 
 /// Lets `node` act after `ms` milliseconds, and returns the messages it sent, as `n3 ELECTION`.
@@ -158,11 +161,12 @@ fn sent(
     let outbox = Outbox::new();
     act(node, start() + Duration::from_millis(ms), &outbox);
     let sent = outbox.take_to_nodes().into_iter();
-    sent.map(|(to, msg)| format!("{} {}", to.unwrap(), msg.kind())).collect()
+    sent.map(|(to, msg)| format!("{} {}", to.unwrap(), msg.type_name())).collect()
 }
 
-fn hand(node: &mut BullyElection, msg: &Message) -> Vec<String> {
-    sent(node, 0, |node, now, cm| node.handle_message(msg, now, cm))
+fn hand(node: &mut BullyElection, msg: &Envelope) -> Vec<String> {
+    let Ok(msg) = PeerMessage::of_ring(msg) else { return Vec::new() };
+    sent(node, 0, |node, now, cm| node.handle_message(&msg, now, cm))
 }
 
 fn elect(node: &mut BullyElection) -> Vec<String> {
@@ -219,8 +223,8 @@ fn the_counts_of_the_paper() {
             worst.start(id); // At the same time: the questions cross.
         }
         worst.deliver_all();
-        assert_eq!(worst.sent[&Kind::Election], n * (n - 1) / 2);
-        assert_eq!(worst.sent[&Kind::ElectionOk], n * (n - 1) / 2);
+        assert_eq!(worst.sent["ELECTION"], n * (n - 1) / 2);
+        assert_eq!(worst.sent["ELECTION_OK"], n * (n - 1) / 2);
         assert_eq!(worst.sent(), n * n - 1);
     }
 }
@@ -455,24 +459,45 @@ fn malformed_contents_are_ignored() {
         let bad = good.replacen(old, new, 1);
         assert_ne!(bad, good, "{old} is in it");
         let mut n2 = node("n2");
-        let bad = Message::deserialize(&bad).unwrap();
-        assert!(BullyElection::parse_message(&bad).is_none(), "{new}");
+        let bad = Envelope::deserialize(&bad).unwrap();
+        assert!(
+            PeerMessage::of_ring(&bad)
+                .ok()
+                .as_ref()
+                .and_then(BullyElection::parse_message)
+                .is_none(),
+            "{new}"
+        );
         assert_eq!(hand(&mut n2, &bad), [""; 0], "{new}");
         assert_eq!((n2.counter(), n2.state()), (0, ServerState::Looking), "{new}");
     }
-    assert_eq!(hand(&mut node("n2"), &Message::of(Kind::ElectionOk, "n9")), [""; 0]);
+    assert_eq!(hand(&mut node("n2"), &Envelope::typed("ELECTION_OK", "n9")), [""; 0]);
 }
 
 #[test]
 fn the_elections_do_not_take_each_others_messages() {
-    use crate::domain::content::{ElectionContent, Side};
+    use crate::protocol::content::{ElectionContent, Side};
     use crate::server::ElectionModule;
     let probe =
         ElectionContent::Probe { id: "n3".into(), counter: 1, k: 0, d: 1, toward: Side::Left };
-    let probe = Message::of(Kind::Election, "n3").with_content(&probe);
-    assert!(ElectionModule::parse_message(&probe).is_some());
-    assert!(BullyElection::parse_message(&probe).is_none());
-    assert!(ElectionModule::parse_message(&question("n3", 1)).is_none());
+    let probe = Envelope::typed("ELECTION", "n3").with_content(&probe);
+    assert!(
+        PeerMessage::of_ring(&probe)
+            .ok()
+            .as_ref()
+            .and_then(ElectionModule::parse_message)
+            .is_some()
+    );
+    assert!(
+        PeerMessage::of_ring(&probe).ok().as_ref().and_then(BullyElection::parse_message).is_none()
+    );
+    assert!(
+        PeerMessage::of_ring(&question("n3", 1))
+            .ok()
+            .as_ref()
+            .and_then(ElectionModule::parse_message)
+            .is_none()
+    );
 }
 
 #[test]

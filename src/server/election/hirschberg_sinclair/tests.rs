@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::*;
 use crate::network::transport::Outbox;
+use crate::protocol::Envelope;
 use crate::testing::start;
 
 mod extremes;
@@ -12,7 +13,7 @@ mod extremes;
 /// Servers on a ring, with links that keep order but have random delays.
 struct Ring {
     nodes: BTreeMap<NodeId, ElectionModule>,
-    links: BTreeMap<(NodeId, NodeId), VecDeque<Message>>,
+    links: BTreeMap<(NodeId, NodeId), VecDeque<Envelope>>,
     rng: fastrand::Rng,
     now: Instant,
     /// The numbers of probes and replies, and of announcements, sent so far.
@@ -52,7 +53,7 @@ impl Ring {
         let Some(node) = self.nodes.get_mut(id) else { return };
         act(node, self.now, &outbox);
         for (to, msg) in outbox.take_to_nodes() {
-            match ElectionModule::parse_message(&msg).unwrap() {
+            match parsed(&msg).unwrap() {
                 ElectionContent::Announcement { .. } => self.announcements += 1,
                 _ => self.probes += 1,
             }
@@ -74,7 +75,9 @@ impl Ring {
         let chosen = self.rng.usize(..self.links.len());
         let (link, queue) = self.links.iter_mut().nth(chosen).unwrap();
         let (to, msg) = (link.1.clone(), queue.pop_front().unwrap());
-        self.step(&to, |node, now, cm| node.handle_message(&msg, now, cm));
+        self.step(&to, |node, now, cm| {
+            node.handle_message(&PeerMessage::of_ring(&msg).unwrap(), now, cm);
+        });
         true
     }
 
@@ -144,26 +147,31 @@ fn term(counter: u64, leader: &str) -> Term {
     Term { counter, leader: Incarnation::new(&leader.into(), 1, 0) }
 }
 
-fn from(sender: &str, content: &ElectionContent) -> Message {
-    Message::of(Kind::Election, sender).with_content(content)
+fn from(sender: &str, content: &ElectionContent) -> Envelope {
+    Envelope::typed("ELECTION", sender).with_content(content)
 }
 
-fn probe(id: &str, counter: u64, k: u32, d: u64) -> Message {
+fn probe(id: &str, counter: u64, k: u32, d: u64) -> Envelope {
     from("n9", &ElectionContent::Probe { id: id.into(), counter, k, d, toward: Side::Right })
 }
 
-fn reply(id: &str, counter: u64, k: u32, toward: Side) -> Message {
+fn reply(id: &str, counter: u64, k: u32, toward: Side) -> Envelope {
     from("n9", &ElectionContent::Reply { id: id.into(), counter, k, d: 1, toward })
 }
 
-fn announcement(term: &Term) -> Message {
+fn announcement(term: &Term) -> Envelope {
     let id = term.leader.node_id();
     from("n9", &ElectionContent::Announcement { id, term: term.clone() })
 }
 
 /// Delivers `msg` and returns the messages sent, as (receiver, content).
-fn hand(node: &mut ElectionModule, msg: &Message) -> Vec<(NodeId, ElectionContent)> {
-    sent(node, |node, cm| node.handle_message(msg, start(), cm))
+fn hand(node: &mut ElectionModule, msg: &Envelope) -> Vec<(NodeId, ElectionContent)> {
+    let Ok(msg) = PeerMessage::of_ring(msg) else { return Vec::new() };
+    sent(node, |node, cm| node.handle_message(&msg, start(), cm))
+}
+
+fn parsed(msg: &Envelope) -> Option<ElectionContent> {
+    ElectionModule::parse_message(&PeerMessage::of_ring(msg).ok()?)
 }
 
 fn sent(
@@ -173,7 +181,7 @@ fn sent(
     let outbox = Outbox::new();
     act(node, &outbox);
     let sent = outbox.take_to_nodes().into_iter();
-    sent.map(|(to, msg)| (to.unwrap(), ElectionModule::parse_message(&msg).unwrap())).collect()
+    sent.map(|(to, msg)| (to.unwrap(), parsed(&msg).unwrap())).collect()
 }
 
 fn ceil_log2(n: u64) -> u64 {
@@ -364,7 +372,7 @@ fn the_probe_of_a_candidate_that_is_gone_circles_no_longer_than_its_phase() {
     // The probe travels the rest of 2^10 hops, and the reply as many back.
     assert_eq!(ring.probes, 1023 + 1024);
     let no_ring_is_so_large = probe("n9", 2, PHASE_MAX + 1, 1);
-    assert!(ElectionModule::parse_message(&no_ring_is_so_large).is_none());
+    assert!(parsed(&no_ring_is_so_large).is_none());
 }
 
 #[test]

@@ -11,13 +11,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use serde::{Deserialize, Serialize};
-
 use super::{Core, Keeper, Purpose, Step};
-use crate::domain::raft_content::{HexBytes, SnapshotHead};
-use crate::domain::request_checks::parse;
-use crate::domain::{Index, Kind, Message, NodeId, RequestError};
-use crate::server::core::PeerMessage;
+use crate::domain::NodeId;
+use crate::protocol::PeerMessage;
+use crate::protocol::content::raft::HexBytes;
+pub(crate) use crate::protocol::peer::contents::{Asked, Piece, Transfer};
 use crate::storage::history::{BLOCK_BYTES_MAX, Block, BlockId};
 
 /// The most blocks in a request.
@@ -32,43 +30,6 @@ const SERVED_MAX: usize = 16;
 const ANSWER_LIMIT: Duration = Duration::from_secs(2);
 /// The pause after an answer without a block.
 const ASK_AGAIN: Duration = Duration::from_millis(200);
-
-/// The content of SYNC in the designs with a replicated log.
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Transfer {
-    Want(Vec<BlockId>, Asked),
-    /// The answer about the first of these blocks.
-    Blocks(Vec<(BlockId, Piece)>),
-    /// Asks for the latest snapshot from this offset on; see [`skipping`](super::skipping).
-    WantSnapshot(u64),
-    /// The answer: the head of the snapshot, the offset, and the bytes.
-    Snapshot(SnapshotHead, u64, HexBytes),
-}
-
-/// What a request says besides its blocks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Asked {
-    /// The number of bytes of the first block that the sender has.
-    offset: usize,
-    /// The index of the last entry that it has applied.
-    applied: Index,
-}
-
-/// What a server has of a block.
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Piece {
-    /// Its compressed bytes from `offset` on, of `total` ones.
-    Bytes {
-        offset: usize,
-        total: usize,
-        data: HexBytes,
-    },
-    Missing,
-    /// It is missing because later entries have changed or dropped its messages.
-    Replaced,
-}
 
 /// See the module.
 #[derive(Debug, Default)]
@@ -237,7 +198,7 @@ impl Keeper<'_> {
         match &fetching.peer {
             _ if ids.is_empty() => {}
             Some(peer) => {
-                send(core, peer, &Transfer::Want(ids, Asked { offset, applied }), step);
+                send(core, peer, Transfer::Want(ids, Asked { offset, applied }), step);
                 fetching.ask_at = Some((step.now + ANSWER_LIMIT, true));
             }
             None => self.go_on_without_blocks(core, step),
@@ -264,10 +225,11 @@ impl Keeper<'_> {
     pub(in super::super) fn handle_transfer(
         &mut self,
         core: &Core,
-        peer: PeerMessage,
-    ) -> Result<(), RequestError> {
-        let PeerMessage { from, msg, step } = peer;
-        match parse(msg)? {
+        from: &NodeId,
+        transfer: Transfer,
+        step: &Step,
+    ) {
+        match transfer {
             Transfer::Want(mut ids, asked) if self.blocks.reads.len() < SERVED_MAX => {
                 ids.truncate(ASKED_MAX);
                 self.blocks.read(ids, ANSWER_BYTES, Purpose::Peer(from.clone(), asked), step);
@@ -288,7 +250,6 @@ impl Keeper<'_> {
                 self.take_chunk(core, from, (head, offset, data), step);
             }
         }
-        Ok(())
     }
 
     /// Answers `peer` with what the store has `found`.
@@ -316,7 +277,7 @@ impl Keeper<'_> {
             let data = HexBytes(rest[..bytes].into());
             Some((id, Piece::Bytes { offset, total: block.packed().len(), data }))
         });
-        send(core, peer, &Transfer::Blocks(pieces.collect()), step);
+        send(core, peer, Transfer::Blocks(pieces.collect()), step);
     }
 
     fn take_blocks(&mut self, pieces: Vec<(BlockId, Piece)>, step: &Step) {
@@ -339,7 +300,6 @@ impl Keeper<'_> {
     }
 }
 
-pub(super) fn send(core: &Core, peer: &NodeId, transfer: &Transfer, step: &Step) {
-    let msg = Message::of(Kind::Sync, core.server_id.as_str()).with_content(transfer);
-    step.cm.send_to_node(peer, &msg);
+pub(super) fn send(core: &Core, peer: &NodeId, transfer: Transfer, step: &Step) {
+    step.cm.send_to_node(peer, &core.to_peer(PeerMessage::Transfer(transfer)));
 }

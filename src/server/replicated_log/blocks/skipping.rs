@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::fetching::{Transfer, send};
 use super::{Core, Keeper, Step};
 use crate::domain::NodeId;
-use crate::domain::raft_content::{HexBytes, SnapshotHead};
+use crate::protocol::content::raft::{HexBytes, SnapshotHead};
 
 /// The pause after the last chunk before a snapshot is asked for again.
 const ASK_AGAIN: Duration = Duration::from_secs(2);
@@ -28,13 +28,13 @@ impl Keeper<'_> {
     pub(super) fn ask_for_snapshot(&mut self, core: &Core, peer: &NodeId, step: &Step) {
         if self.blocks.skipping.0.is_none_or(|at| step.now >= at + ASK_AGAIN) {
             self.blocks.skipping.0 = Some(step.now);
-            send(core, peer, &Transfer::WantSnapshot(0), step);
+            send(core, peer, Transfer::WantSnapshot(0), step);
         }
     }
 
     pub(super) fn give_chunk(&self, core: &Core, peer: &NodeId, offset: u64, step: &Step) {
         if let Some((head, data)) = self.log.chunk_of_snapshot(offset) {
-            send(core, peer, &Transfer::Snapshot(head, offset, HexBytes(data)), step);
+            send(core, peer, Transfer::Snapshot(head, offset, HexBytes(data)), step);
         }
     }
 
@@ -50,7 +50,7 @@ impl Keeper<'_> {
         let here = self.log.take_chunk_when_stuck(peer, head, (offset, &data));
         if let Some(here) = here.filter(|here| *here != offset && *here < total) {
             self.blocks.skipping.0 = Some(step.now);
-            send(core, peer, &Transfer::WantSnapshot(here), step);
+            send(core, peer, Transfer::WantSnapshot(here), step);
         }
     }
 }

@@ -11,27 +11,26 @@
 //! a client whose account has that role. Whether an admin may make a change is decided when the entry is applied, so a
 //! change that was committed before counts.
 
-use std::borrow::Cow;
-
-use super::own_login::{LinkRequest, permit_link};
 use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN};
-use crate::domain::content::{
-    AccessChange, AccountContent, NewLogin, OUTDATED, OwnLogin, Position, Role,
-};
+use crate::domain::Secret;
 use crate::domain::ids::LOBBY;
 use crate::domain::ids::Name;
-use crate::domain::refusal_text::text;
-use crate::domain::request_checks::{check_id, invalid, parse, tag_of};
-use crate::domain::webhook::{Listed, Webhook, WebhookStatus};
-use crate::domain::{Cause, Content, Entry, Kind, Message, RefusedRequest, RequestError, Secret};
+use crate::domain::sentence::text;
 use crate::network::ConnId;
+use crate::protocol::checks::check_id;
+use crate::protocol::content::login::LoginAnswer;
+use crate::protocol::content::webhook::{Listed, Webhook, WebhookStatus};
+use crate::protocol::content::{AccessChange, AccountContent, NewLogin, OUTDATED, Position, Role};
+use crate::protocol::{
+    Cause, Change, Content, Entry, Event, Message, RecordType, Refusal, Request,
+};
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::accounts::factor::FactorProof;
 use crate::server::chat_state::accounts::ways_in::WayIn;
-use crate::server::chat_state::{Account, Change, Denial, ReplicatedStorage};
+use crate::server::chat_state::{Account, Denial, ReplicatedStorage};
 use crate::server::core::limits::{REQUEST_WORK, TELL_WORK};
 use crate::server::core::status::first_page;
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::replicated_log::login::password::is_verifier;
 use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::notices;
@@ -42,32 +41,16 @@ use crate::server::step::Step;
 /// The most accounts in one answer.
 const ACCOUNTS_TOLD: usize = 100;
 
-pub(super) const HANDLER: Handler = Handler { request, append, tell, answer, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { append, tell, answer, ..PLAIN };
 
-/// The content of an ACCOUNT request.
-enum AccountRequest {
-    OwnLogin(OwnLogin),
-    Link(LinkRequest),
-    Manage(AccountEntry),
-}
-
-impl AccountRequest {
-    fn of(msg: &Message) -> Result<Self, RequestError> {
-        match &*tag_of(msg)? {
-            "own" | "remember" | "devices" | "forget" => parse(msg).map(Self::OwnLogin),
-            "link" => parse(msg).map(Self::Link),
-            _ => parse(msg).map(Self::Manage),
-        }
-    }
-}
-
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, user, msg, step, .. } = request;
-    let AccountEntry { change: asked, webhook, restricted, .. } = match AccountRequest::of(msg)? {
-        AccountRequest::OwnLogin(asked) => return engine.handle_own_login(core, request, asked),
-        AccountRequest::Link(asked) => return permit_link(engine, core, request, asked),
-        AccountRequest::Manage(order) => order,
-    };
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    order: AccountEntry,
+) -> Handled {
+    let Incoming { conn, user, msg, step, .. } = request;
+    let AccountEntry { change: asked, webhook, restricted, .. } = order;
     let session = &core.author_of(request)?;
     if !request.session.is_empty() {
         engine.storage.people.check_request(session, &asked).map_err(|it| it.of(msg))?;
@@ -86,14 +69,14 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
                 | AccountContent::Role { role: Role::Guest, .. }
         )
     {
-        return Err(text!("only the role guest can be restricted").invalid(&msg.message_id).into());
+        return Err(Refusal::invalid(text!("only the role guest can be restricted")));
     }
     if let Some(webhook) = &webhook {
         check_webhook(&engine.storage, core, msg, &asked, webhook)?;
         names::must_be_no_title(engine, core, request, &webhook.room)?;
         if webhook.room.as_str() != LOBBY && !names::exists(engine, core, &webhook.room) {
             let text = text!("there is no room {room}; make it first", room = webhook.room);
-            return Err(text.invalid(&msg.message_id).into());
+            return Err(Refusal::invalid(text));
         }
     }
     if let AccountContent::Token { name, token } = &asked
@@ -107,7 +90,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             .account(name)
             .is_some_and(|it| !it.takes_token_from_admin(token.id, is_imported(it)))
         {
-            return Err(Denial::TOKEN_OF_PERSON.of(msg).into());
+            return Err(Denial::TOKEN_OF_PERSON.of(msg));
         }
     }
     if let AccountContent::Access { room, .. } = &asked {
@@ -121,12 +104,12 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if let AccountContent::Access { change: AccessChange::Invite(_), .. } = asked
         && !request.session.is_empty()
     {
-        core.may_write(session, &msg.message_id, step)?;
+        core.may_write(session, step)?;
     }
     let content = AccountEntry { change: asked, device: String::new(), webhook, restricted };
-    let mut entry = Message::of(Kind::Account, user).with_content(&content);
+    let mut entry = Message::entry(user, &content);
     entry.position = msg.position.clone().filter(|it| matches!(it, Position::Sequence(_)));
-    engine.submit_change(core, Request { session, ..request }, session, entry)
+    engine.submit_change(core, Incoming { session, ..request }, session, entry)
 }
 
 /// The way in that `change` opens, and the account to which that leads. There is no default, so a new change needs a row.
@@ -147,10 +130,10 @@ fn way_opened_by(change: &AccountContent) -> Option<(WayIn, &Name)> {
     }
 }
 
-fn append(engine: &LogEngine, entry: &mut Cow<Message>, change: &mut Change) -> bool {
+fn append(engine: &LogEngine, entry: &mut Message, change: &mut Change) -> bool {
     if engine.is_outdated(entry) {
         // It changes nothing then, and tells its server so.
-        (entry.to_mut().content, *change) = (Content::Empty, Change::OutdatedAccount);
+        (entry.content, *change) = (Content::empty(RecordType::Account), Change::OutdatedAccount);
     }
     true
 }
@@ -179,13 +162,17 @@ fn answer(_: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
     if !is_awaited || answer.refuse(core, &entry.message_id, step) {
         return;
     }
-    let message_id = entry.message_id.clone();
     if *applied == Effect::Nothing {
-        let error = RequestError::NotReady { message_id, reason: OUTDATED.into() };
-        core.refuse(*conn, error.because(Cause::Outdated), step);
+        let error = Refusal::not_ready(OUTDATED);
+        core.refuse(*conn, &entry.message_id, &error.because(Cause::Outdated), step);
     } else {
-        let done = Message::of(entry.kind(), core.server_id.as_str()).with_id(message_id);
-        step.cm.send_to_conn(*conn, &done.with_content(&AccountContent::Done).to_frame());
+        let is_login = entry.record_type() == RecordType::Login;
+        let done = if is_login {
+            Event::Login(LoginAnswer::Done)
+        } else {
+            Event::Account(AccountContent::Done)
+        };
+        core.answer(*conn, &entry.message_id, done, step);
     }
 }
 
@@ -194,12 +181,12 @@ impl LogEngine {
     pub(crate) fn submit_change(
         &mut self,
         core: &mut Core,
-        request: Request,
+        request: Incoming,
         author: &str,
         entry: Message,
     ) -> Handled {
-        let Request { conn, session, msg, step, .. } = request;
-        self.may_forward(author, &msg.message_id)?;
+        let Incoming { conn, session, msg, step, .. } = request;
+        self.may_forward(author)?;
         core.note_written(session, 1, 0, step);
         self.forward(conn, author, entry.with_id(&msg.message_id), step);
         // Each server then notifies each client that follows all people.
@@ -213,11 +200,11 @@ impl LogEngine {
     pub(crate) fn is_outdated(&self, entry: &Message) -> bool {
         let Some(Position::Sequence(known)) = entry.position else { return false };
         let is_change = |entry: &Entry| {
-            let change = Change::of(entry);
+            let change = entry.change();
             matches!(
-                &change,
+                change,
                 Change::Account(_) | Change::Register(_, Some(FactorProof { replaces: true, .. }))
-            ) || matches!(&change, Change::Login(login) if super::login::is_of_admin(login))
+            ) || matches!(change, Change::Login(login) if super::login::is_of_admin(login))
         };
         let mut waiting = self.storage.applied().max(known) + 1..=self.log.last();
         self.managed_at > known
@@ -229,36 +216,35 @@ impl LogEngine {
 fn check_change(
     storage: &ReplicatedStorage,
     core: &Core,
-    msg: &Message,
+    msg: &Message<Request>,
     change: &AccountContent,
-) -> Result<(), RefusedRequest> {
+) -> Result<(), Refusal> {
     check_id(msg)?;
     if let AccountContent::Add { login, .. } | AccountContent::Reset { login, .. } = change
         && matches!(login, NewLogin::Verifier(verifier) if !is_verifier(verifier))
     {
-        return Err(invalid(msg, "the verifier is not an Argon2id hash of the usual cost").into());
+        return Err(Refusal::invalid("the verifier is not an Argon2id hash of the usual cost"));
     }
     let ClientLimits { accounts_max, rooms_max, .. } = core.config.limits;
     match change {
         AccountContent::Add { .. } if storage.count_accounts() >= accounts_max => {
             let text = text!("there are {count} accounts", count = accounts_max);
-            Err(RefusedRequest::limit(&msg.message_id, text, "--accounts-max"))
+            Err(Refusal::limit_of(text, "--accounts-max"))
         }
         AccountContent::Access { room, .. }
             if !storage.has_space_for_access_list(room, rooms_max) =>
         {
             let text = text!("{count} rooms have an access list", count = rooms_max);
-            Err(RefusedRequest::limit(&msg.message_id, text, "--rooms-max"))
+            Err(Refusal::limit_of(text, "--rooms-max"))
         }
         AccountContent::Revoke { token: Some(digits), .. } if digits.len() > 32 => {
-            Err(invalid(msg, "the id of a token has 32 digits").into())
+            Err(Refusal::invalid("the id of a token has 32 digits"))
         }
-        AccountContent::Add { name, .. } if storage.is_erasing(name) => {
-            Err(text!("the messages of this name are still being deleted; try again soon")
-                .invalid(&msg.message_id))
-        }
+        AccountContent::Add { name, .. } if storage.is_erasing(name) => Err(Refusal::invalid(
+            text!("the messages of this name are still being deleted; try again soon"),
+        )),
         AccountContent::Listed { .. } | AccountContent::Done => {
-            Err(invalid(msg, "this content is an answer; send a request").into())
+            Err(Refusal::invalid("this content is an answer; send a request"))
         }
         _ => Ok(()),
     }
@@ -268,12 +254,12 @@ fn check_change(
 fn check_webhook(
     storage: &ReplicatedStorage,
     core: &Core,
-    msg: &Message,
+    msg: &Message<Request>,
     change: &AccountContent,
     webhook: &Webhook,
 ) -> Handled {
     let AccountContent::Token { name, token } = change.clone() else {
-        return Err(invalid(msg, "a webhook can only be given with a new token").into());
+        return Err(Refusal::invalid("a webhook can only be given with a new token"));
     };
     match storage.account(&name) {
         Some(account) if account.takes_webhooks() => {}
@@ -282,7 +268,7 @@ fn check_webhook(
                 "the account {name} is already used for something else; choose another name",
                 name
             );
-            return Err(text.invalid(&msg.message_id).into());
+            return Err(Refusal::invalid(text));
         }
         None => {
             let (name, login) = (name.clone(), NewLogin::Invitation(token));
@@ -295,10 +281,10 @@ fn check_webhook(
         }
     }
     let (room, change) = (webhook.room.clone(), AccessChange::Invite(name));
-    Ok(check_change(storage, core, msg, &AccountContent::Access { room, change })?)
+    check_change(storage, core, msg, &AccountContent::Access { room, change })
 }
 
-fn list_accounts(storage: &ReplicatedStorage, core: &mut Core, request: Request, after: &str) {
+fn list_accounts(storage: &ReplicatedStorage, core: &mut Core, request: Incoming, after: &str) {
     let found = storage.accounts_after(after, ACCOUNTS_TOLD + 1);
     let (accounts, has_more) = first_page(found.map(|(name, it)| it.status(name)), ACCOUNTS_TOLD);
     let last = accounts.last().filter(|_| has_more);
@@ -320,16 +306,24 @@ fn list_accounts(storage: &ReplicatedStorage, core: &mut Core, request: Request,
     let listed = storage.accounts_after(after, accounts.len());
     let logins =
         listed.filter_map(|(name, it)| Some((name.clone(), it.way_in()?.into()))).collect();
-    request
-        .reply(core, &Listed { webhooks: webhooks.collect(), accounts, next, restricted, logins });
+    request.reply(
+        core,
+        Event::Accounts(Listed {
+            webhooks: webhooks.collect(),
+            accounts,
+            next,
+            restricted,
+            logins,
+        }),
+    );
 }
 
 impl Core {
     /// The session under which the change that `request` asks for is forwarded. Without a session, it must come from an operator.
-    pub(crate) fn author_of(&self, request: Request) -> Result<String, RequestError> {
+    pub(crate) fn author_of(&self, request: Incoming) -> Result<String, Refusal> {
         match request.session {
             "" if request.is_of_operator(self) => Ok(operator_session(self, request.conn)),
-            "" => Err(RequestError::KeyNeeded),
+            "" => Err(Refusal::key_needed()),
             session => Ok(session.into()),
         }
     }

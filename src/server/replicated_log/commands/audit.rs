@@ -3,12 +3,13 @@
 
 use super::account::operator_session;
 use super::presence::NOBODY;
-use super::{Core, Handled, Handler, LogEngine, PLAIN, Request, Step};
-use crate::domain::content::audit::{Act, AuditPage, AuditRequest, Record};
-use crate::domain::content::resolve::{Prefer, Sought};
-use crate::domain::content::{MemberContent, Role};
-use crate::domain::request_checks::{check_id, invalid, parse};
-use crate::domain::{Content, Index, Kind, Message};
+use super::{Core, Handled, Handler, Incoming, LogEngine, PLAIN, Step};
+use crate::domain::Index;
+use crate::protocol::checks::check_id;
+use crate::protocol::content::audit::{Act, AuditPage, AuditRequest, Record};
+use crate::protocol::content::resolve::{Prefer, Sought};
+use crate::protocol::content::{MemberContent, Role};
+use crate::protocol::{Event, Message, Refusal};
 use crate::server::chat_state::audit::storable;
 use crate::server::replicated_log::queries::names::meaning;
 
@@ -19,25 +20,27 @@ const PAGE_RECORDS: usize = 100;
 const ACCEPTED_BYTES_MAX: usize = 1000;
 
 pub(super) const HANDLER: Handler = Handler {
-    request,
     answer: |_, core, answer, step| {
         let id = &answer.entry.message_id;
         if !answer.refuse(core, id, step) {
-            let msg = Message::of(Kind::Audit, core.server_id.as_str()).with_id(id);
-            step.cm.send_to_conn(answer.conn, &msg.with_content(&AuditPage::default()).to_frame());
+            core.answer(answer.conn, id, Event::Audit(AuditPage::default()), step);
         }
     },
     ..PLAIN
 };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, msg, step, .. } = request;
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: AuditRequest,
+) -> Handled {
+    let Incoming { conn, session, msg, step, .. } = request;
     let author = &core.author_of(request)?;
     if !session.is_empty() {
         engine.storage.people.must_be(Role::Admin, session).map_err(|it| it.of(msg))?;
     }
-    let AuditRequest { before, name, accepted, confirmed_ms } =
-        if msg.content == Content::Empty { AuditRequest::default() } else { parse(msg)? };
+    let AuditRequest { before, name, accepted, confirmed_ms } = asked;
     let confirmation = confirmed_ms.map(|ms| Record { ms, ..Act::ConfirmedTime.into() });
     let consequence = || Act::AcceptedConsequence.with(&[("consequence", &accepted)]);
     if let Some(record) = confirmation.or_else(|| (!accepted.is_empty()).then(consequence)) {
@@ -45,10 +48,10 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             let rule = format!(
                 "only an operator can add to the audit trail, and at most {ACCEPTED_BYTES_MAX} bytes at once"
             );
-            return Err(invalid(msg, &rule).into());
+            return Err(Refusal::invalid(rule));
         }
         check_id(msg)?;
-        let request = Request { session: author, ..request };
+        let request = Incoming { session: author, ..request };
         let entry = request.entry(&storable(record, engine.storage.now));
         return engine.submit_change(core, request, author, entry);
     }
@@ -69,7 +72,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let next =
         records.last().map(|it| it.index).filter(|it| !trail.records(*it, 1, wanted).is_empty());
     core.charge_told(conn, PAGE_RECORDS, step);
-    request.reply(core, &AuditPage { records, next });
+    request.reply(core, Event::Audit(AuditPage { records, next }));
     Ok(())
 }
 
@@ -93,9 +96,7 @@ pub(crate) fn note_visit(
         engine.forward(
             NOBODY,
             &session,
-            Message::of(Kind::Audit, "")
-                .with_id(id)
-                .with_content(&storable(record, engine.storage.now)),
+            Message::entry("", &storable(record, engine.storage.now)).with_id(id),
             step,
         );
     }
@@ -108,7 +109,7 @@ pub(super) fn note_members(engine: &mut LogEngine, change: &MemberContent, step:
         MemberContent::Remove { id } => Act::RemovedServer.with(&[("server", id)]),
         _ => return,
     };
-    let entry = Message::of(Kind::Audit, "").with_content(&storable(act, engine.storage.now));
+    let entry = Message::entry("", &storable(act, engine.storage.now));
     let step = &engine.clocks.corrected(step);
     engine.appender().append_own(entry, step);
 }

@@ -1,25 +1,33 @@
 //! AWAY: a user is away, or is back. Everybody who shares a room with the user is told.
 
 use super::{
-    Committed, Core, Handled, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Step, notice_of,
+    Committed, Core, Handled, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Step, check_length,
+    notice_of,
 };
-use crate::domain::content::Away;
-use crate::domain::request_checks::check_id;
-use crate::domain::{Kind, Message};
+use crate::protocol::checks::check_id;
+use crate::protocol::content::Away;
+use crate::protocol::{Change, Event, Message};
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::core::Request;
+use crate::server::core::Incoming;
 
-pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    away: Away,
+) -> Handled {
     check_id(request.msg)?;
-    let away = request.parse(|it: &Away| &it.text, REASON_BYTES_MAX)?;
+    check_length(&away.text, REASON_BYTES_MAX)?;
     let told = core.count_acquaintances(request.session);
     engine.submit_note(core, request, request.entry(&away), told)
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    if let Some(notice) = notice_of(&engine.storage, done) {
+    if let Change::Away(away) = done.entry.change()
+        && let Some(notice) = notice_of(&engine.storage, done, Event::Away(away.clone()))
+    {
         core.tell_acquaintances(&notice.sender_id, &notice.to_frame(), true, done.step);
     }
 }
@@ -36,7 +44,7 @@ pub(crate) fn tell_if_away(
     let notes = storage.user_notes(&info.user).filter(|notes| !notes.away.is_empty());
     if let Some(notes) = notes {
         let away = Away { text: notes.away.clone() };
-        let notice = Message::of(Kind::Away, &*info.user).in_room(room_id);
-        core.notify_members(&notice.with_content(&away), session, step);
+        let notice = Message::new(&*info.user, Event::Away(away)).in_room(room_id);
+        core.notify_members(&notice, session, step);
     }
 }

@@ -2,71 +2,71 @@
 //! [relay](super::bot_relay) delivers.
 
 use super::bot_relay::{Order, Relay};
-use super::{Core, Handled, Handler, LogEngine, PLAIN, Request, must_have_account};
+use super::{Core, Handled, Incoming, LogEngine, must_have_account};
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::bots::{COMMAND_BYTES_MAX, CommandStep, Invocation, Trigger};
-use crate::domain::content::controls::Click;
 use crate::domain::ids::{conversation, partners};
 use crate::domain::mentions::exact;
-use crate::domain::refusal_text::{sentence, text};
-use crate::domain::request_checks::{check_id, invalid, parse};
-use crate::domain::{RefusedRequest, RequestError};
+use crate::domain::sentence::{sentence, text};
+use crate::protocol::Refusal;
+use crate::protocol::checks::check_id;
+use crate::protocol::content::bots::{COMMAND_BYTES_MAX, CommandStep, Invocation, Trigger};
+use crate::protocol::content::controls::Click;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::{Account, Denial, ReplicatedStorage};
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::replicated_log::queries::history::UNPACK_WORK;
 
-pub(super) const HANDLER: Handler = Handler {
-    request: |engine, core, request| {
-        check_id(request.msg)?;
-        must_have_account(&engine.storage, request)?;
-        let asked: CommandStep = parse(request.msg)?;
-        if matches!(asked, CommandStep::Run { .. }) {
-            engine.must_be_in(core, request)?;
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: CommandStep,
+) -> Handled {
+    check_id(request.msg)?;
+    must_have_account(&engine.storage, request)?;
+
+    if matches!(asked, CommandStep::Run { .. }) {
+        engine.must_be_in(core, request)?;
+    }
+    core.charge(request.conn, REQUEST_WORK, request.step);
+    if let CommandStep::Run { text, .. } | CommandStep::Reply { text, .. } = &asked {
+        core.charge_bytes(request.conn, text.len(), request.step);
+        if text.len() > COMMAND_BYTES_MAX {
+            let text = text!("the text has more than {count} bytes", count = COMMAND_BYTES_MAX);
+            return Err(Refusal::invalid(text));
         }
-        core.charge(request.conn, REQUEST_WORK, request.step);
-        if let CommandStep::Run { text, .. } | CommandStep::Reply { text, .. } = &asked {
-            core.charge_bytes(request.conn, text.len(), request.step);
-            if text.len() > COMMAND_BYTES_MAX {
-                let text = text!("the text has more than {count} bytes", count = COMMAND_BYTES_MAX);
-                return Err(text.invalid(&request.msg.message_id).into());
+    }
+    match &asked {
+        CommandStep::Run { name, text } => run(engine, core, request, name, text),
+        CommandStep::Click(clicked) => click(engine, core, request, clicked),
+        CommandStep::Reply { id, text, replaces } => {
+            let used =
+                check_reply(&engine.storage, core, request, id, *replaces || !text.is_empty())?;
+            if is_reachable(&engine.storage, core, request.user, used) {
+                Relay { engine, core, step: request.step, bot: request.user }.begin(asked);
+            } else if !text.is_empty() {
+                let reason = "the person is not connected, and a private reply is not stored";
+                return Err(Refusal::unknown_user(reason));
+            } else if !engine.storage.sites.is_elsewhere(used.user) {
+                let ack =
+                    CommandStep::Reply { id: id.clone(), text: String::new(), replaces: false };
+                Relay { engine, core, step: request.step, bot: request.user }.begin(ack);
             }
+            request.send(core.ack(request.msg));
+            Ok(())
         }
-        match &asked {
-            CommandStep::Run { name, text } => run(engine, core, request, name, text),
-            CommandStep::Click(clicked) => click(engine, core, request, clicked),
-            CommandStep::Reply { id, text, replaces } => {
-                let used =
-                    check_reply(&engine.storage, core, request, id, *replaces || !text.is_empty())?;
-                if is_reachable(&engine.storage, core, request.user, used) {
-                    Relay { engine, core, step: request.step, bot: request.user }.begin(asked);
-                } else if !text.is_empty() {
-                    let reason =
-                        "the person is not connected, and a private reply is not stored".into();
-                    let message_id = request.msg.message_id.clone();
-                    return Err(RequestError::UnknownUser { message_id, reason }.into());
-                } else if !engine.storage.sites.is_elsewhere(used.user) {
-                    let ack =
-                        CommandStep::Reply { id: id.clone(), text: String::new(), replaces: false };
-                    Relay { engine, core, step: request.step, bot: request.user }.begin(ack);
-                }
-                request.send(&core.ack(request.msg));
-                Ok(())
-            }
-            _ => Err(invalid(request.msg, "content.kind must be run, click or reply").into()),
-        }
-    },
-    ..PLAIN
-};
+        _ => Err(Refusal::invalid("content.kind must be run, click or reply")),
+    }
+}
 
 fn run(
     engine: &mut LogEngine,
     core: &mut Core,
-    request: Request,
+    request: Incoming,
     name: &str,
     text: &str,
 ) -> Handled {
-    let (Request { session, user, msg, step, .. }, rights) = (request, engine.storage.rights());
+    let (Incoming { session, user, msg, step, .. }, rights) = (request, engine.storage.rights());
     rights.check_writing(session, user, &msg.room_id).map_err(|denial| denial.of(msg))?;
     let command = engine.storage.people.commands().get(name);
     let known = command.filter(|command| rights.may_know_user(user, &command.bot));
@@ -83,9 +83,9 @@ fn run(
     Relay { engine, core, step, bot }.invoke(request, order)
 }
 
-fn click(engine: &mut LogEngine, core: &mut Core, request: Request, click: &Click) -> Handled {
-    let Request { conn, session, user, msg, step } = request;
-    let (room_id, index, message_id) = (&msg.room_id, click.index, msg.message_id.clone());
+fn click(engine: &mut LogEngine, core: &mut Core, request: Incoming, click: &Click) -> Handled {
+    let Incoming { conn, session, user, msg, step } = request;
+    let (room_id, index) = (&msg.room_id, click.index);
     // A server that lags would accept a removed member, or a removed control.
     engine.must_be_current(session, msg)?;
     if engine.storage.rights().reads_as_admin(user, room_id) {
@@ -104,12 +104,12 @@ fn click(engine: &mut LogEngine, core: &mut Core, request: Request, click: &Clic
         Some((said.sender_id, panel.menus_at(click), panel.clicked(&click.choice)?))
     });
     let Some((bot, menus, (control, text))) = found else {
-        return Err(RequestError::NotFound { message_id, target: index.to_string() }.into());
+        return Err(Refusal::not_found(index));
     };
     let storage = &engine.storage;
     // A reader who may not write can click, but an archived room is closed to everybody.
     if storage.rights().check_writing(session, user, room_id) == Err(Denial::ARCHIVED) {
-        return Err(Denial::ARCHIVED.of(msg).into());
+        return Err(Denial::ARCHIVED.of(msg));
     }
     // A later owner of the name must not get the click. Only its home knows whether an account is a bot.
     let is_sender = |account: &Account| {
@@ -122,7 +122,7 @@ fn click(engine: &mut LogEngine, core: &mut Core, request: Request, click: &Clic
         } else {
             text!("the sender of this message is not an active bot")
         };
-        return Err(text.no_change(&message_id).into());
+        return Err(Refusal::no_change(text));
     }
     let order = Order {
         trigger: Trigger::Click(index),
@@ -138,11 +138,11 @@ fn click(engine: &mut LogEngine, core: &mut Core, request: Request, click: &Clic
 fn check_reply<'a>(
     storage: &ReplicatedStorage,
     core: &Core,
-    request: Request,
+    request: Incoming,
     id: &'a str,
     is_shown: bool,
-) -> Result<Invocation<'a>, RefusedRequest> {
-    let (Request { session, user: bot, msg, .. }, rights) = (request, storage.rights());
+) -> Result<Invocation<'a>, Refusal> {
+    let (Incoming { session, user: bot, msg, .. }, rights) = (request, storage.rights());
     let is_own = |used: &Invocation| match used.trigger {
         Trigger::Command(name) => {
             storage.people.commands().get(name).is_some_and(|command| command.bot == bot)
@@ -168,8 +168,7 @@ fn check_reply<'a>(
             && rights.is_reader(used.user, used.room_id)
             && rights.may_know_user(bot, used.user))
         {
-            let (message_id, target) = (msg.message_id.clone(), used.user.into());
-            return Err(RequestError::NotFound { message_id, target }.into());
+            return Err(Refusal::not_found(used.user));
         }
     }
     Ok(used)

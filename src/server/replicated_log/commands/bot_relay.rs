@@ -11,12 +11,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use super::{Core, Handled, LogEngine, Request, Step};
-use crate::domain::content::bots::{CommandStep, Invocation, Trigger};
-use crate::domain::content::controls::Control;
-use crate::domain::refusal_text::{RefusalText, text};
-use crate::domain::{Kind, Message, NodeId};
+use super::{Core, Handled, Incoming, LogEngine, Step};
+use crate::domain::NodeId;
+use crate::domain::sentence::{Sentence, text};
 use crate::network::ConnId;
+use crate::protocol::content::bots::{CommandStep, Invocation, Trigger};
+use crate::protocol::content::controls::Control;
+use crate::protocol::{Event, Message, OptIn, PeerMessage, Refusal};
 use crate::server::replicated_log::notices;
 use crate::server::replicated_log::sites;
 
@@ -42,11 +43,11 @@ struct Waiter {
 
 impl Waiter {
     /// Tells the person that the bot `does` this.
-    fn refuse(&self, server: &NodeId, text: RefusalText, step: &Step) {
-        let reason = text.to_string();
-        let refusal = text.no_change(&self.message_id);
-        let error = refusal.in_words(refusal.error.code(), reason, server.as_str());
-        step.cm.send_to_conn(self.conn, &error.to_frame());
+    fn refuse(&self, server: &NodeId, text: Sentence, step: &Step) {
+        step.cm.send_event(
+            self.conn,
+            Refusal::no_change(text).to_message(server.as_str(), &self.message_id),
+        );
     }
 }
 
@@ -89,13 +90,13 @@ pub(in crate::server::replicated_log) struct Relay<'a, 's> {
 
 impl Relay<'_, '_> {
     /// Sends `order` to the bot, and lets `request` wait for the first reply.
-    pub(super) fn invoke(&mut self, request: Request, order: Order) -> Handled {
-        let (Request { conn, user, msg, .. }, Order { trigger, room_id, text, control, menus }) =
+    pub(super) fn invoke(&mut self, request: Incoming, order: Order) -> Handled {
+        let (Incoming { conn, user, msg, .. }, Order { trigger, room_id, text, control, menus }) =
             (request, order);
         let (waiting, message_id) = (&mut self.engine.services.commands, msg.message_id.clone());
         if waiting.by_id.values().filter(|waiter| waiter.conn == conn).count() >= WAITING_MAX {
             let text = text!("{count} commands wait for their bots already", count = WAITING_MAX);
-            return Err(text.no_change(&message_id).into());
+            return Err(Refusal::no_change(text));
         }
         waiting.count += 1;
         let unique = &format!("{}.{}", self.core.config.incarnation, waiting.count);
@@ -140,8 +141,14 @@ impl Relay<'_, '_> {
         self.take(content);
     }
 
-    fn message(&self, content: &CommandStep) -> Message {
-        Message::of(Kind::Command, self.bot).with_content(content)
+    /// The message with `content` for another server.
+    fn message(&self, content: &CommandStep) -> Message<PeerMessage> {
+        Message::new(self.bot, PeerMessage::Command(content.clone()))
+    }
+
+    /// The same for a client.
+    fn notice(&self, content: CommandStep) -> Message<Event> {
+        Message::new(self.bot, Event::Command(content))
     }
 
     /// The account at another site that `content` must reach. A slash command stays within its site.
@@ -170,9 +177,9 @@ impl Relay<'_, '_> {
             CommandStep::Invoked { id, text, control, menus, mut servers } => {
                 let conns = conns_of(self.bot).into_iter();
                 if let Some(conn) =
-                    conns.filter(|conn| notices::accepts(core, *conn, Kind::Command)).max()
+                    conns.filter(|conn| notices::accepts(core, *conn, OptIn::Command)).max()
                 {
-                    let notice = self.message(&CommandStep::Invoked {
+                    let notice = self.notice(CommandStep::Invoked {
                         id,
                         text,
                         control,
@@ -197,14 +204,13 @@ impl Relay<'_, '_> {
             }
             CommandStep::Reply { ref id, ref text, replaces } => {
                 if let Some(used) = Invocation::parse(id).filter(|_| replaces || !text.is_empty()) {
-                    notices::send(core, conns_of(used.user), &self.message(&content), step);
+                    notices::send(core, conns_of(used.user), &self.notice(content.clone()), step);
                 }
                 let waiting = &mut self.engine.services.commands.by_id;
                 if waiting.get(id).is_some_and(|waiter| waiter.bot == self.bot)
                     && let Some(Waiter { conn, message_id, .. }) = waiting.remove(id)
                 {
-                    let ack = Message::of(Kind::Ack, core.server_id.as_str()).with_id(message_id);
-                    step.cm.send_to_conn(conn, &ack.to_frame());
+                    core.answer(conn, &message_id, Event::Ack, step);
                 }
             }
             CommandStep::Run { .. } | CommandStep::Click(_) => {}

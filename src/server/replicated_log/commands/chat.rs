@@ -1,19 +1,12 @@
 //! CHAT: a message to a room, or a private message. The core has checked it already.
 
-use std::borrow::Cow;
-
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, Urgency};
-use crate::domain::content::controls::Panel;
-use crate::domain::content::extras::Extras;
-use crate::domain::content::notice::without_notice;
-use crate::domain::content::quotation::Reference;
 use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
-use crate::domain::refusal_text::text;
-use crate::domain::request_checks::invalid;
-use crate::domain::stamped_chat::push_entry;
-use crate::domain::{Chat, ChatText, Content, Kind, Message, RefusedRequest, RequestError};
-use crate::server::chat_state::{Change, Denial, Effect, ReplicatedStorage};
+use crate::domain::sentence::text;
+use crate::protocol::stamped_chat::push_entry;
+use crate::protocol::{Change, Chat, Message, Post, RecordType, Refusal};
+use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
 use crate::server::replicated_log::notices::is_visitor;
@@ -22,19 +15,20 @@ use crate::server::replicated_log::services::{files, link_previews};
 pub(super) const HANDLER: Handler =
     Handler { urgency: Urgency::Grouped, append, is_certain: true, tell, ..PLAIN };
 
-fn append(engine: &LogEngine, entry: &mut Cow<Message>, _: &mut Change) -> bool {
-    if let Some(plain) = without_needless_marks(engine, entry.content.text()) {
-        entry.to_mut().content = Content::Text(plain);
+fn append(engine: &LogEngine, entry: &mut Message, _: &mut Change) -> bool {
+    if let Some(plain) = without_needless_marks(engine, entry.post()) {
+        entry.content = plain.into();
     }
     !engine.storage.people.has_stored(entry)
 }
 
-/// Leader: `text` with plain spaces after its [exact mentions](crate::domain::mentions::exact), if no display name can take them away.
-pub(super) fn without_needless_marks(engine: &LogEngine, text: &str) -> Option<String> {
-    let plain = engine.storage.people.without_needless_marks(text)?;
+/// Leader: `post` with plain spaces after its [exact mentions](crate::domain::mentions::exact), if no display name can take them away.
+pub(super) fn without_needless_marks(engine: &LogEngine, post: &Post) -> Option<Post> {
+    let plain = engine.storage.people.without_needless_marks(post)?;
     let mut unapplied = engine.storage.applied() + 1..=engine.log.last();
-    let sets_name =
-        |index| engine.log.log().read(index).is_none_or(|entry| entry.kind() == Kind::Person);
+    let sets_name = |index| {
+        engine.log.log().read(index).is_none_or(|entry| entry.record_type() == RecordType::Person)
+    };
     (!unapplied.any(sets_name)).then_some(plain)
 }
 
@@ -50,7 +44,8 @@ impl LogEngine {
         let Chat { message_id, room_id, .. } = *chat;
         let Some(client) = core.clients.get(session) else { return Ok(()) };
         let conn = client.conn;
-        let mut entry = Message::of(Kind::Chat, &*client.user).with_id(message_id).in_room(room_id);
+        let mut entry =
+            Message::of(RecordType::Chat, &*client.user).with_id(message_id).in_room(room_id);
         entry.session = Some(session.into());
         if self.storage.people.has_stored(&entry) || has_stored_key(&self.storage, &entry, step)? {
             self.send_ack(core, conn, &entry, step);
@@ -60,42 +55,39 @@ impl LogEngine {
         if let Err(denial) = self.storage.rights().check_writing(session, &entry.sender_id, room_id)
             && !self.storage.sites.is_waiting((session, message_id))
         {
-            return Err(denial.of(&entry).into());
+            return Err(denial.of(&entry));
         }
         if partners(room_id).is_some() {
             self.check_private(core, session, &entry)?;
         }
-        self.may_forward(session, message_id)?;
-        files::must_have_files(self, &entry, chat.text)?;
-        if let Some(reference) = Reference::sent_in(chat.text) {
-            reference.map_err(|reason| invalid(&entry, reason))?;
-        }
-        if let Some(panel) = Panel::sent_in(chat.text) {
-            panel.map_err(|reason| invalid(&entry, &reason))?;
-        }
-        let content = link_previews::with_usable_card(self, session, &entry, chat.text)?;
-        if let Some(index) = ChatText::parse(chat.text).reply_to() {
+        self.may_forward(session)?;
+        let post = Post::from(chat.text);
+        files::must_have_files(self, &entry, &post)?;
+        post.quote().transpose().map_err(Refusal::invalid)?;
+        post.panel().transpose().map_err(Refusal::invalid)?;
+        let post = link_previews::with_usable_card(self, (session, &entry.sender_id), post)?;
+        if let Some(index) = post.reply_to() {
             let found = self.storage.messages.must_have_target(room_id, index);
-            found.map_err(|_| self.blocks.wait_on(conn, message_id.into()))?;
+            found.map_err(|_| self.blocks.wait_on(conn))?;
             // IRC clients put any id into this tag, so only the reply of an API is refused.
             if is_visitor(core, conn) && self.storage.messages.message(room_id, index) == Ok(None) {
-                return Err(Denial::NoMessage(index).of(&entry).into());
+                return Err(Denial::NoMessage(index).of(&entry));
             }
             core.charge(conn, REWRITE_WORK, step);
         }
         if planted::ack_before_commit() {
             self.send_ack(core, conn, &entry, step);
         }
-        entry.content = Content::Text(without_notice(content));
+        entry.content = post.without_notice().into();
         self.forward_request(core, conn, session, entry, step);
         Ok(())
     }
 
     /// Refuses the private message `msg` unless its sender is one of the two users, and the other one exists.
     fn check_private(&mut self, core: &mut Core, session: &str, msg: &Message) -> Handled {
-        let (message_id, room_id) = (msg.message_id.clone(), &msg.room_id);
+        let room_id = &msg.room_id;
         let Some(other) = partner(room_id, &msg.sender_id) else {
-            return Err(RequestError::NotAMember { message_id, room_id: room_id.clone() }.into());
+            return Err(Refusal::not_a_member(room_id));
         };
         if self.storage.account(other).is_none() && !core.presence.is_online(other)
             || !self.storage.rights().may_know_user(&msg.sender_id, other)
@@ -103,12 +95,10 @@ impl LogEngine {
             // The account may be new.
             self.must_be_current(session, msg)?;
             let text = text!("there is no account and no connected user {name:?}", name = other);
-            return Err(text
-                .refusal(|reason| RequestError::UnknownUser { message_id, reason })
-                .into());
+            return Err(Refusal::unknown_user(text));
         }
         if !self.storage.messages.has_room(room_id) {
-            core.may_make(session, msg, usize::MAX)?;
+            core.may_make(session, room_id, usize::MAX)?;
         }
         Ok(())
     }
@@ -119,13 +109,13 @@ fn has_stored_key(
     storage: &ReplicatedStorage,
     msg: &Message,
     step: &Step,
-) -> Result<bool, RefusedRequest> {
+) -> Result<bool, Refusal> {
     if KeyedId::parse(&msg.message_id).is_none() {
         return Ok(false);
     }
     // In a quiet cluster the log time stands still.
     let found = storage.people.find_keyed(msg, storage.log_time_ms().max(step.wall_ms));
-    Ok(found.transpose().map_err(|it| it.to_error(&msg.message_id, msg))?.is_some())
+    Ok(found.transpose().map_err(|it| it.of(msg))?.is_some())
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
@@ -133,8 +123,7 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if done.applied != Effect::Stored {
         return;
     }
-    let has_tags = || !ChatText::parse(entry.content.text()).tags.is_empty();
-    if has_tags() || !engine.storage.sites.is_empty() {
+    if entry.post().has_tags() || !engine.storage.sites.is_empty() {
         // The blocks of a reply and its root were just made, and are in memory.
         let updates =
             engine.storage.messages.updates_before(&entry.room_id, engine.storage.applied());
@@ -142,8 +131,7 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     }
     if let Some(frames) = done.frames_for_room(engine, core) {
         // No reader may get a reference.
-        let detached = Extras::detach(entry, engine.storage.now.rules.since());
-        let shown: &Message = detached.as_ref().map_or(entry, |(shown, _)| shown);
-        frames.push(|out| push_entry(shown, Some(engine.storage.log_time_ms()), out));
+        let shown = entry.post().for_readers(engine.storage.now.rules.since());
+        frames.push(|out| push_entry(entry, &shown, Some(engine.storage.log_time_ms()), out));
     }
 }

@@ -5,32 +5,38 @@ use std::collections::BTreeMap;
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::Index;
 use crate::domain::checked::message_id_fault;
-use crate::domain::content::Deletion;
 use crate::domain::ids::partners;
-use crate::domain::request_checks::{check_id, check_name, invalid, parse};
-use crate::domain::stamped_chat::deleted;
 use crate::network::ConnId;
+use crate::protocol::Refusal;
+use crate::protocol::checks::{check_id, check_name};
+use crate::protocol::content::Deletion;
+use crate::protocol::stamped_chat::deleted;
 use crate::server::chat_state::Effect;
 use crate::server::core::limits::REWRITE_WORK;
-use crate::server::core::{Request, not_ready};
+use crate::server::core::{Incoming, not_ready};
 
-pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { tell, ..PLAIN };
 
 /// The searches for a message without an index that wait for a block: the room, the request, and the index that is reached.
 pub(crate) type Lookups = BTreeMap<ConnId, (String, Deletion, Index)>;
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    mut deletion: Deletion,
+) -> Handled {
     let msg = request.msg;
     check_id(msg)?;
     if partners(&msg.room_id).is_none() {
-        check_name(msg, "room name", &msg.room_id)?;
+        check_name("room name", &msg.room_id)?;
     }
     engine.must_be_in(core, request)?;
-    let mut deletion: Deletion = parse(msg)?;
+
     // Every server stores both ids, even if there is no such message.
     let ids = || std::iter::once(&deletion.target).chain(&deletion.session);
     if let Some(fault) = ids().find_map(|id| message_id_fault(id)) {
-        return Err(invalid(msg, &format!("an id in content {fault}")).into());
+        return Err(Refusal::invalid(format!("an id in content {fault}")));
     }
     let bytes = ids().map(String::len).sum();
     // A session that has used the id means its own message, whatever other sessions of its account have sent under it.
@@ -54,10 +60,10 @@ impl LogEngine {
     fn index_of(
         &mut self,
         core: &mut Core,
-        request: Request,
+        request: Incoming,
         deletion: &Deletion,
     ) -> Handled<Option<Index>> {
-        let Request { conn, session, user, msg, step } = request;
+        let Incoming { conn, session, user, msg, step } = request;
         if let Some(index) = deletion.index {
             let found = self.storage.messages.must_have_target(&msg.room_id, index);
             return found.map(|()| deletion.index).map_err(|_| self.blocks.wait(request));
@@ -80,7 +86,7 @@ impl LogEngine {
             }
             // Its message may be in a block when this entry is applied.
             Ok(None) if self.forwards.since(session, &deletion.target).is_some() => {
-                Err(not_ready(&msg.message_id, "the message is not committed yet"))
+                Err(not_ready("the message is not committed yet"))
             }
             Ok(index) => Ok(index),
         }
@@ -99,7 +105,7 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
         // Its block was just made, and is in memory.
         && let Ok(Some(gone)) = engine.storage.messages.message(&entry.room_id, index)
     {
-        frames.push(|out| out.extend_from_slice(&deleted(&gone, entry.seq)));
+        frames.push(|out| deleted(&gone, entry.seq).serialize_to(out));
     }
 }
 

@@ -1,35 +1,33 @@
 //! EDIT: the sender of a message replaces its text. Whether it is the sender is decided when the entry is applied.
 
-use std::borrow::Cow;
-
-use serde::Serialize;
-
 use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN};
-use crate::domain::content::controls::Revision;
-use crate::domain::content::poll::Poll;
-use crate::domain::refusal_text::text;
-use crate::domain::request_checks::{check_id, invalid, parse};
-use crate::domain::{ChatText, Index, Message};
-use crate::server::chat_state::Change;
+use crate::domain::Index;
+use crate::domain::sentence::text;
+use crate::protocol::checks::check_id;
+use crate::protocol::content::controls::Revision;
+use crate::protocol::{Change, Message, Recorded, Refusal};
 use crate::server::chat_state::messages::revisions::target_of;
-use crate::server::core::Request;
+use crate::server::core::Incoming;
 use crate::server::core::limits::REWRITE_WORK;
 use crate::server::replicated_log::services::link_previews;
 
-pub(super) const HANDLER: Handler = Handler { request, append, tell, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { append, tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let mut edit: Revision = parse(request.msg)?;
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    mut edit: Revision,
+) -> Handled {
     if edit.text.trim().is_empty() {
-        return Err(invalid(request.msg, "the text is empty; DELETE removes a message")
-            .saying(text!("the text is empty"))
-            .into());
+        return Err(Refusal::invalid("the text is empty; DELETE removes a message")
+            .saying(text!("the text is empty")));
     }
     if let Some(panel) = &edit.panel {
-        panel.check().map_err(|reason| invalid(request.msg, &reason))?;
+        panel.check().map_err(Refusal::invalid)?;
     }
     if let Some(preview) = edit.link_preview.take() {
-        preview.check().map_err(|reason| invalid(request.msg, &reason))?;
+        preview.check().map_err(Refusal::invalid)?;
         let usable = link_previews::usable_card(engine, (request.session, request.user), &preview);
         edit.link_preview =
             Some(usable.ok_or_else(|| link_previews::TURNED_OFF.of(request.msg))?.into());
@@ -39,25 +37,23 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         && is_own_poll(engine, request, edit.index)
     {
         let text = text!("a poll cannot be edited; delete it, and start another one");
-        return Err(text.invalid(&request.msg.message_id).into());
+        return Err(Refusal::invalid(text));
     }
     engine.change_message(core, request, edit.index, &edit)
 }
 
 /// An edit would change the meaning of the votes. If the message is not in memory, the request waits for it later, and comes here again.
-fn is_own_poll(engine: &LogEngine, request: Request, index: Index) -> bool {
+fn is_own_poll(engine: &LogEngine, request: Incoming, index: Index) -> bool {
     let said = engine.storage.messages.message(&request.msg.room_id, index).ok().flatten();
-    said.is_some_and(|said| {
-        said.sender_id == request.user && Poll::of(&ChatText::parse(said.content.text())).is_some()
-    })
+    said.is_some_and(|said| said.sender_id == request.user && said.post().poll().is_some())
 }
 
-fn append(engine: &LogEngine, entry: &mut Cow<Message>, change: &mut Change) -> bool {
+fn append(engine: &LogEngine, entry: &mut Message, change: &mut Change) -> bool {
     if let Change::Edit(edit) = change
-        && let Some(text) = super::chat::without_needless_marks(engine, &edit.text)
+        && let Some(plain) = super::chat::without_needless_marks(engine, &edit.text.as_str().into())
     {
-        edit.text = text;
-        *entry = Cow::Owned(Message::clone(entry).with_content(edit));
+        edit.text = plain.source().into();
+        *entry = Message::clone(entry).with_content(edit);
     }
     true
 }
@@ -67,9 +63,9 @@ impl LogEngine {
     pub(super) fn change_message(
         &mut self,
         core: &mut Core,
-        request: Request,
+        request: Incoming,
         index: Index,
-        change: &impl Serialize,
+        change: &impl Recorded,
     ) -> Handled {
         check_id(request.msg)?;
         self.must_be_in(core, request)?;

@@ -8,27 +8,33 @@
 //! the cluster's id. So no token outlives a change of the key, and a restore revives none.
 
 use super::account::operator_session;
-use super::{Answer, Core, Handled, Handler, LogEngine, PLAIN, Request, Step};
-use crate::domain::content::enrolment::Enrolment;
-use crate::domain::request_checks::{check_id, invalid, parse};
-use crate::domain::{Kind, Message, RequestError, Token};
-use crate::server::chat_state::Change;
+use super::{Answer, Core, Handled, Handler, Incoming, LogEngine, PLAIN, Step};
+use crate::domain::Token;
+use crate::protocol::checks::check_id;
+use crate::protocol::content::enrolment::Enrolment;
+use crate::protocol::{Change, Event, Refusal};
 use crate::server::chat_state::enrolment::EnrolEntry;
 use crate::server::core::not_ready;
 
 /// The settings by which servers delete messages.
 const DELETING: [&str; 2] = ["retain", "retain-room"];
 
-pub(super) const HANDLER: Handler = Handler { request, answer, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { answer, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: Enrolment,
+) -> Handled {
     let msg = request.msg;
     check_id(msg)?;
-    let key = core.config.key.as_ref().ok_or_else(|| invalid(msg, "this cluster has no key"))?;
+    let key =
+        core.config.key.as_ref().ok_or_else(|| Refusal::invalid("this cluster has no key"))?;
     let cluster = engine.log.cluster_id().filter(|_| core.is_ready());
-    let cluster = cluster.ok_or_else(|| not_ready(&msg.message_id, "the server is starting"))?;
+    let cluster = cluster.ok_or_else(|| not_ready("the server is starting"))?;
     let hashed = |text: String| key.seal("enrol v1", format!("{cluster} {text}").as_bytes());
-    let entry = match parse(msg)? {
+    let entry = match asked {
         Enrolment::Issue { id, lasts_ms } => {
             core.author_of(request)?;
             EnrolEntry::Issue { token: hashed(id.to_string()), lasts_ms }
@@ -40,21 +46,21 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             if let Some(why) =
                 engine.storage.join_tokens.why_no_enrolment(engine.storage.now, &token, &attempt)
             {
-                return Err(refusal(msg, why).into());
+                return Err(refusal(why));
             }
             EnrolEntry::Redeem { token, attempt, server }
         }
-        _ => return Err(invalid(msg, "this content is an answer; send a request").into()),
+        _ => return Err(Refusal::invalid("this content is an answer; send a request")),
     };
     let session = &operator_session(core, request.conn);
-    let request = Request { session, ..request };
+    let request = Incoming { session, ..request };
     engine.submit_change(core, request, session, request.entry(&entry))
 }
 
-fn refusal(msg: &Message, why: &str) -> RequestError {
+fn refusal(why: &str) -> Refusal {
     let reason =
         format!("this token {why}; an operator prints a new one with: roundtable invite --server");
-    RequestError::NotAllowed { message_id: msg.message_id.clone(), reason }
+    Refusal::not_allowed(reason)
 }
 
 fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
@@ -64,19 +70,18 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
             if let Some(why) =
                 engine.storage.join_tokens.why_no_enrolment(engine.storage.now, token, attempt)
             {
-                core.refuse(*conn, refusal(entry, why), step);
+                core.refuse(*conn, &entry.message_id, &refusal(why), step);
                 return;
             }
             // A new site lacks the chat's values. With a flag that these override, it would delete what the chat keeps.
             let (mut settings, chosen) =
                 (core.settings.shared.clone(), &engine.services.settings.values);
             settings.retain(|flag, _| !(DELETING.contains(&&**flag) && chosen.contains_key(flag)));
-            Enrolment::Admitted { key: key.reveal(), settings }
+            Enrolment::Admitted { key: key.reveal().into(), settings }
         }
         _ => Enrolment::Issued,
     };
     if !answer.refuse(core, &entry.message_id, step) {
-        let msg = Message::of(Kind::Enrol, core.server_id.as_str()).with_id(&entry.message_id);
-        step.cm.send_to_conn(*conn, &msg.with_content(&told).to_frame());
+        core.answer(*conn, &entry.message_id, Event::Enrol(told), step);
     }
 }

@@ -12,21 +12,22 @@ use std::collections::BTreeSet;
 use std::ops::Bound::Unbounded;
 
 use super::{Answer, Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, Step, account};
-use crate::domain::content::home::TEAM_BYTES_MAX;
-use crate::domain::content::import::{
-    Appended, Fact, FoundPost, Import, ImportItem, PostRevision, Readers, Survey,
-};
-use crate::domain::content::{Edit, Profile};
+use crate::domain::Index;
 use crate::domain::emoji::{LOGO, own_name};
 use crate::domain::ids::partners;
 use crate::domain::input::language::check_tag;
-use crate::domain::raft_content::Erase;
-use crate::domain::request_checks::{check_id, invalid, parse};
 use crate::domain::ticket::IMPORTER;
-use crate::domain::{Index, Kind, Message, RequestError};
+use crate::protocol::checks::check_id;
+use crate::protocol::content::home::TEAM_BYTES_MAX;
+use crate::protocol::content::import::{
+    Appended, Fact, FoundPost, Import, ImportItem, PostRevision, Readers, Survey,
+};
+use crate::protocol::content::raft::Erase;
+use crate::protocol::content::{Edit, Profile};
+use crate::protocol::{Change, Event, Message, Refusal, Request};
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
-use crate::server::chat_state::{Change, Denial, Overview};
-use crate::server::core::{Request, not_ready};
+use crate::server::chat_state::{Denial, Overview};
+use crate::server::core::{Incoming, not_ready};
 use crate::server::replicated_log::services::files;
 use crate::server::replicated_log::upkeep::erasure::erase_entry;
 use crate::server::replicated_log::upkeep::retention::Policy;
@@ -36,33 +37,36 @@ const PAGE_FACTS: usize = 2000;
 /// The longest source, in bytes.
 const SOURCE_BYTES_MAX: usize = 32;
 
-pub(super) const HANDLER: Handler = Handler { request, tell, answer, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { tell, answer, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, msg, step, .. } = request;
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    import: Import,
+) -> Handled {
+    let Incoming { conn, msg, step, .. } = request;
     check_id(msg)?;
     if !request.session.is_empty() {
-        let reason = "only an operator imports, with roundtable import".into();
-        return Err(RequestError::NotAllowed { message_id: msg.message_id.clone(), reason }.into());
+        let reason = "only an operator imports, with roundtable import";
+        return Err(Refusal::not_allowed(reason));
     }
     let session = &core.author_of(request)?;
     core.keep_operator(conn, session, step);
-    let Import { items, survey, access, after, find, list, revisions } = parse(msg)?;
+    let Import { items, survey, access, after, find, list, revisions } = import;
     if let Some(listing) = list {
         engine.must_be_current(&conn.to_string(), msg)?;
         if engine.storage.applied() < listing.as_of {
-            return Err(not_ready(&msg.message_id, "the changes are not committed yet"));
+            return Err(not_ready("the changes are not committed yet"));
         }
         let page = engine.storage.imports.list(&engine.storage.messages, &listing);
-        request.send(&core.ack(msg).with_content(&page.map_err(|_| engine.blocks.wait(request))?));
+        request.reply(core, Event::StoredPosts(page.map_err(|_| engine.blocks.wait(request))?));
         return Ok(());
     }
     if !revisions.is_empty() {
         let last = revise(engine, core, revisions, step);
-        let index = last.ok_or_else(|| {
-            not_ready(&msg.message_id, "only the leader changes imported messages")
-        })?;
-        request.send(&core.ack(msg).with_content(&Appended { index }));
+        let index = last.ok_or_else(|| not_ready("only the leader changes imported messages"))?;
+        request.reply(core, Event::Appended(Appended { index }));
         return Ok(());
     }
     if let Some((source, key)) = find {
@@ -73,25 +77,25 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             Ok(FoundPost { index, parts })
         });
         let found = found.map_err(|_| engine.blocks.wait(request))?;
-        request.send(&core.ack(msg).with_content(&found));
+        request.reply(core, Event::FoundPost(found));
         return Ok(());
     }
     if survey {
         engine.must_be_current(&conn.to_string(), msg)?;
-        request.reply(core, &survey_page(engine, core, access, after));
+        request.reply(core, Event::Survey(survey_page(engine, core, access, after)));
         return Ok(());
     }
     let Some(last) = items.len().checked_sub(1) else {
-        request.send(&core.ack(msg));
+        request.send(core.ack(msg));
         return Ok(());
     };
-    engine.may_forward(session, &msg.message_id)?;
+    engine.may_forward(session)?;
     engine.check_items(core, msg, &items)?;
     for (at, item) in items.into_iter().enumerate() {
         let id = &msg.message_id;
         let id = if at == last { id.clone() } else { format!("{id}.{at}") };
         let one = Import { items: vec![item], ..Import::default() };
-        let entry = Message::of(Kind::Import, "").with_id(id).with_content(&one);
+        let entry = Message::entry("", &one).with_id(id);
         engine.forward(conn, session, entry, step);
     }
     Ok(())
@@ -116,8 +120,7 @@ fn revise(
             continue;
         };
         if storage.account(&by).and_then(|it| it.leaders_login(storage.log_time_ms())).is_some() {
-            let entry =
-                Message::of(Kind::Edit, &*by).in_room(room_id).with_content(&Edit { index, text });
+            let entry = Message::entry(&*by, &Edit { index, text }).in_room(room_id);
             appender.append_as(&by, vec![entry], step)?;
         }
     }
@@ -155,32 +158,31 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
                 .unwrap_or("a room, an earlier message or a file is missing")
                 .into(),
         };
-        let message_id = id.into();
-        let error = RequestError::ChangeRefused { message_id, reason, later: false };
-        core.refuse(*conn, error.because(refusal.cause()), step);
+
+        let error = Refusal::no_change(reason);
+        core.refuse(*conn, id, &error.because(refusal.cause()), step);
     } else if is_last {
         let reserved = matches!(entry.change(), Change::Import(ImportItem::File(..)))
             .then(|| engine.storage.files.reserved_by(entry));
         let path = reserved
             .flatten()
             .map(|it| files::upload_path(engine, core, IMPORTER, it.shared.file, ""));
-        let ack = path.iter().fold(core.ack(entry), Message::with_content);
-        step.cm.send_to_conn(*conn, &ack.to_frame());
+        core.answer(*conn, &entry.message_id, path.map_or(Event::Ack, Event::ImportPath), step);
     }
 }
 
 impl LogEngine {
     /// Refuses `items` unless all are valid, and within the limits of this server.
-    fn check_items(&self, core: &Core, msg: &Message, items: &[ImportItem]) -> Handled {
+    fn check_items(&self, core: &Core, msg: &Message<Request>, items: &[ImportItem]) -> Handled {
         if items.len() > Import::ITEMS_MAX
             || msg.message_id.contains('.')
             || !items.iter().all(is_valid)
         {
-            return Err(invalid(msg, "there are too many items, or one of them is invalid").into());
+            return Err(Refusal::invalid("there are too many items, or one of them is invalid"));
         }
         // An entry that needs a lost block would stop all later ones.
         if self.count_missing_blocks() > 0 {
-            return Err(not_ready(&msg.message_id, "this server lacks old messages"));
+            return Err(not_ready("this server lacks old messages"));
         }
         let (limits, mut accounts, mut lists) = (&core.config.limits, 0, 0);
         for item in items {
@@ -194,7 +196,7 @@ impl LogEngine {
                     lists += usize::from(has_list && self.storage.rights().is_unused(&room.name));
                 }
                 ImportItem::File(_, upload) => {
-                    self.services.files.check_upload(core, msg, upload)?;
+                    self.services.files.check_upload(core, upload)?;
                 }
                 _ => {}
             }
@@ -216,7 +218,7 @@ impl LogEngine {
         } else {
             return Ok(());
         };
-        Err(RequestError::LimitReached { message_id: msg.message_id.clone(), reason }.into())
+        Err(Refusal::limit(reason))
     }
 }
 
@@ -255,7 +257,7 @@ fn is_valid(item: &ImportItem) -> bool {
         ImportItem::Personal(_, personal) => personal.is_valid(),
         ImportItem::Emoji(name, _) => name == LOGO || own_name(name).as_ref() == Some(name),
         ImportItem::Change(change) => {
-            super::organisation::tidied(change.clone(), "").as_ref() == Ok(change)
+            super::organisation::tidied(change.clone()).as_ref() == Ok(change)
         }
         ImportItem::Timer(_, it) => !it.text.contains('\u{1}'),
         // It would begin tags, or a topic.

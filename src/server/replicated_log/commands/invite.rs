@@ -1,19 +1,24 @@
 //! INVITE: a member puts a room on the list of another account, and a moderator lets it into a private room, or shuts it out.
 
 use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN};
-use crate::domain::content::Invite;
-use crate::domain::request_checks::{check_id, check_name, parse};
-use crate::server::core::Request;
+use crate::protocol::checks::{check_id, check_name};
+use crate::protocol::content::Invite;
+use crate::server::core::Incoming;
 
-pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    invite: Invite,
+) -> Handled {
     check_id(request.msg)?;
-    check_name(request.msg, "room name", &request.msg.room_id)?;
+    check_name("room name", &request.msg.room_id)?;
     if !engine.storage.moderates(request.session, &request.msg.room_id) {
         engine.must_be_in(core, request)?;
     }
-    engine.change_room(core, request, &parse::<Invite>(request.msg)?)
+    engine.change_room(core, request, &invite)
 }
 
 /// Disconnects the clients that are in a room which they may no longer read.

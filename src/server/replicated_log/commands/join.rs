@@ -9,31 +9,20 @@
 //! A client that resumes from a position also gets the deletions of messages that it has. A new client only gets the
 //! messages that are left. The entry is a change of [`presence`].
 
-use serde::Serialize;
-
-use super::{Answer, Blocked, Core, Effect, Handled, Handler, LogEngine, Step, presence};
-use crate::domain::content::{Entrance, JoinRoom, Joined, Position, RULE_BYTES_MAX};
-use crate::domain::request_checks::invalid;
-use crate::domain::{Index, Kind, Message, RequestError};
+use super::{Answer, Core, Effect, Handled, Handler, LogEngine, Step, presence};
+use crate::domain::Index;
+use crate::protocol::content::{Entrance, JoinRoom, Joined, Position, RULE_BYTES_MAX};
+use crate::protocol::{Event, Message, Refusal, Wait};
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::store::{MessageStore, Seek};
 use crate::server::core::clients::HISTORY_DEFAULT;
 use crate::server::core::connections::WAIT_MAX;
-use crate::server::core::{Request, not_ready};
+use crate::server::core::{Incoming, not_ready};
 use crate::server::replicated_log::is_used;
 use crate::server::replicated_log::queries::names;
 use crate::server::replicated_log::queries::replay::OrderedReplay;
 
 pub(super) const HANDLER: Handler = Handler { answer: resume, ..presence::HANDLER };
-
-/// [`Joined`], with the index of the read marker.
-#[derive(Serialize)]
-struct JoinedWithIndex {
-    #[serde(flatten)]
-    joined: Joined,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    read_up_to: Option<Index>,
-}
 
 /// The answer to a request that waits for its own entry: it is handled again, and then finds the effect.
 pub(super) fn resume(engine: &mut LogEngine, _: &mut Core, answer: &Answer, step: &Step) {
@@ -45,18 +34,18 @@ pub(super) fn resume(engine: &mut LogEngine, _: &mut Core, answer: &Answer, step
 impl LogEngine {
     /// Waits until this server has applied everything that the client has seen. Then the client becomes a
     /// member, gets the answer, and is sent the history that it asked for.
-    pub(crate) fn enter(&mut self, core: &mut Core, request: Request, join: &JoinRoom) -> Handled {
-        let Request { conn, session, user, msg, step, .. } = request;
+    pub(crate) fn enter(&mut self, core: &mut Core, request: Incoming, join: &JoinRoom) -> Handled {
+        let Incoming { conn, session, user, msg, step, .. } = request;
         let room_id = &msg.room_id;
         if self.feeds.is_replaying(session, room_id) {
-            return Err(core.must_read_room(session, &msg.message_id));
+            return Err(core.must_read_room(session));
         }
         let after = match join.after {
             None => None,
             Some(Position::Sequence(seq)) => Some(seq),
             Some(Position::Clock(_)) => {
                 let reason = "content.after is a position from a cluster with another design";
-                return Err(invalid(msg, reason).into());
+                return Err(Refusal::invalid(reason));
             }
         };
         let returns = core.agenda.note_rejoining(session, step.now)
@@ -77,7 +66,7 @@ impl LogEngine {
         let applied = self.storage.applied();
         let gap = after.filter(|after| *after > applied);
         if let Some(after) = gap.filter(|_| !join.accept_gap) {
-            self.must_have_applied(after, msg)?;
+            self.must_have_applied(after)?;
         }
         // Said if the request reaches further back than what is kept.
         let starts = self.storage.messages.history_start([room_id], after.unwrap_or(0));
@@ -98,6 +87,7 @@ impl LogEngine {
         self.feeds.begin(session, room_id, replay);
         let marker = self.storage.marks.read_marker(user, room_id);
         let joined = Joined {
+            read_up_to: marker.and_then(|marker| marker.up_to),
             topic: self.storage.rules(room_id).and_then(|rules| rules.topic.clone()),
             read_until: marker.map(|marker| marker.until),
             starts: starts.filter(|_| after.is_some() || past < limit),
@@ -105,10 +95,9 @@ impl LogEngine {
             members: u32::try_from(core.presence.count_in(room_id)).unwrap_or(u32::MAX),
             gap: gap.map(Position::Sequence),
         };
-        let joined = JoinedWithIndex { joined, read_up_to: marker.and_then(|marker| marker.up_to) };
-        let mut ack = core.ack(msg).in_room(room_id).with_content(&joined);
+        let mut ack = request.answer(core, Event::Joined(joined.into())).in_room(room_id);
         ack.position = Some(Position::Sequence(before));
-        request.send(&ack);
+        request.send(ack);
         core.charge_told(conn, looked_at, step);
         if !returns {
             core.charge_notices(conn, room_id, step);
@@ -118,9 +107,9 @@ impl LogEngine {
 
     /// Makes `request` wait until all servers know that its session is in the room. Then this server has also applied
     /// everything that was committed when the request arrived.
-    fn must_enter(&mut self, core: &mut Core, request: Request, join: &JoinRoom) -> Handled {
-        let Request { conn, session, user, msg, step, .. } = request;
-        let (message_id, room_id) = (msg.message_id.clone(), &msg.room_id);
+    fn must_enter(&mut self, core: &mut Core, request: Incoming, join: &JoinRoom) -> Handled {
+        let Incoming { conn, session, user, msg, step, .. } = request;
+        let room_id = &msg.room_id;
         let key = (session.to_string(), room_id.clone());
         let is_in = core.presence.is_in(session, room_id);
         let is_valid = |own: &Option<Effect>| own.is_none_or(|it| it.refusal().is_some() || is_in);
@@ -139,17 +128,17 @@ impl LogEngine {
                 // A longer key opens no room, and would only fill the log.
                 let key_given = join.key.clone().filter(|key| key.len() <= RULE_BYTES_MAX);
                 let entrance = Entrance { unused_at, key: key_given };
-                let entry = Message::of(Kind::JoinRoom, user).in_room(&**room_id);
-                self.change_presence(core, conn, session, entry.with_content(&entrance), step);
+                let entry = Message::entry(user, &entrance).in_room(&**room_id);
+                self.change_presence(core, conn, session, entry, step);
                 self.own_entries.insert(key, None);
             }
-            let reason = "the join is not committed yet".into();
-            let error = RequestError::NotReady { message_id, reason };
-            return Err(Blocked::WaitForAnswer(error, WAIT_MAX));
+            let reason = "the join is not committed yet";
+            let error = Refusal::not_ready(reason);
+            return Err(error.after(Wait::Answer(WAIT_MAX)));
         } else {
             // Others do not see this client: it can only read. If they see it at its former server, it reads the rooms that it had there.
             if !is_used(&self.storage, core, room_id) || online.is_some() && !is_in {
-                return Err(not_ready(&message_id, "a new room cannot be written to the log now"));
+                return Err(not_ready("a new room cannot be written to the log now"));
             }
             self.must_be_current(session, msg)?;
             let (key, members) = (join.key.as_deref(), core.presence.count_in(room_id));
@@ -160,6 +149,6 @@ impl LogEngine {
         };
         let Some(refusal) = refusal else { return Ok(()) };
         self.own_entries.remove(&key);
-        Err(refusal.to_error(&message_id, msg).into())
+        Err(refusal.of(msg))
     }
 }

@@ -1,26 +1,32 @@
 //! KICK: a moderator removes a user from a room.
 
 use super::{
-    Committed, Core, Handled, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Step, notice_of,
+    Committed, Core, Handled, Handler, LogEngine, PLAIN, REASON_BYTES_MAX, Step, check_length,
+    notice_of,
 };
-use crate::domain::content::Kick;
-use crate::domain::refusal_text::text;
-use crate::domain::{Index, Kind, Message, RequestError};
-use crate::server::chat_state::Change;
-use crate::server::core::Request;
+use crate::domain::Index;
+use crate::domain::sentence::text;
+use crate::protocol::content::Kick;
+use crate::protocol::{Change, Event, Message, Refusal};
+use crate::server::core::Incoming;
 use crate::server::engine::CoreEvent;
 
-pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    kick: Kick,
+) -> Handled {
     request.must_be_of_member(core)?;
-    let kick = request.parse(|it: &Kick| &it.reason, REASON_BYTES_MAX)?;
-    let (message_id, room_id) = (request.msg.message_id.clone(), &request.msg.room_id);
+    check_length(&kick.reason, REASON_BYTES_MAX)?;
+    let room_id = &request.msg.room_id;
     if !core.presence.has_other_session(&kick.user, room_id, "")
         && !engine.storage.rights().members(room_id).contains(&kick.user)
     {
         let text = text!("{name} is not in {room_id}", name = kick.user, room_id);
-        return Err(text.refusal(|reason| RequestError::UnknownUser { message_id, reason }).into());
+        return Err(Refusal::unknown_user(text));
     }
     engine
         .storage
@@ -33,13 +39,13 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 /// Removes the user's sessions, on all servers, from the room.
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     engine.logins.end_unseen_sessions(core, done.step);
-    let Some(notice) = notice_of(&engine.storage, done) else { return };
-    let Change::Kick(Kick { user, .. }) = done.entry.change() else { return };
+    let Change::Kick(kick @ Kick { user, .. }) = done.entry.change() else { return };
+    let Some(notice) = notice_of(&engine.storage, done, Event::Kick(kick.clone())) else { return };
     let (sessions, room_id) = (core.presence.sessions_of(user).iter(), &notice.room_id);
     let sessions: Vec<String> =
         sessions.filter(|it| core.presence.is_in(it, room_id)).cloned().collect();
     if !sessions.is_empty() {
-        core.show(room_id, &notice.to_frame(), done.step);
+        core.show(room_id, &notice, done.step);
     }
     for session in sessions {
         engine.remove_from_room(core, &session, room_id);
@@ -69,8 +75,8 @@ impl LogEngine {
         for (session, user, room_id, by) in removed {
             if let Ok(user) = user.parse() {
                 let kick = Kick { user, reason: String::new() };
-                let notice = Message::of(Kind::Kick, by).in_room(&room_id);
-                core.show(&room_id, &notice.with_content(&kick).to_frame(), step);
+                let notice = Message::new(by, Event::Kick(kick)).in_room(&room_id);
+                core.show(&room_id, &notice, step);
             }
             self.remove_from_room(core, &session, &room_id);
         }

@@ -11,21 +11,21 @@
 //! server has to remember an operator, and a change continues if the leader changes.
 
 use super::LogEngine;
-use serde::{Deserialize, Serialize};
 
-use crate::domain::content::{
+use crate::domain::{Address, NodeId};
+use crate::network::ConnId;
+use crate::protocol::content::{
     Arrival, MemberContent, MemberList, MemberRole, MemberStatus, OUTDATED, Position, UNANSWERED,
 };
-use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Address, Cause, Kind, Message, NodeId, RequestError};
-use crate::network::ConnId;
+pub(crate) use crate::protocol::peer::contents::MemberAnswer;
+use crate::protocol::{Cause, Event, Message, PeerMessage, Refusal, Wait};
 use crate::server::consensus::raft::{ChangeRefused, MembershipChange};
 use crate::server::consensus::{LogReplica, MemberView};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::failure_detector::TimerType;
 use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::neighbours::ServerInfo;
-use crate::server::core::{Blocked, Core, Handled, PeerMessage, Request, not_ready};
+use crate::server::core::{Core, FromPeer, Handled, Incoming, not_ready};
 use crate::server::replicated_log::refuse_all;
 use crate::server::step::Step;
 
@@ -34,16 +34,6 @@ use crate::server::step::Step;
 pub(crate) struct PassedOn {
     leader: NodeId,
     answer: Option<MemberAnswer>,
-}
-
-/// The leader's answer, with the cause of a refusal.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-struct MemberAnswer {
-    #[serde(flatten)]
-    content: MemberContent,
-    /// Absent from a list.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    cause: Option<Cause>,
 }
 
 impl MemberAnswer {
@@ -123,14 +113,19 @@ impl Core {
 
 /// Handles MEMBER on a connection that sent nothing else. The leader answers, wherever it is. Anyone may read the
 /// list, which names no more than STATUS; a change has to be trusted.
-pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, msg, step, .. } = request;
-    let asked: MemberContent = parse(msg)?;
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: MemberContent,
+) -> Handled {
+    let Incoming { conn, msg, step, .. } = request;
+
     if matches!(asked, MemberContent::Listed(_) | MemberContent::Refused { .. }) {
-        return Err(invalid(msg, "this content is an answer; send a request").into());
+        return Err(Refusal::invalid("this content is an answer; send a request"));
     }
     if !request.is_trusted(core) && asked != MemberContent::List {
-        return Err(RequestError::KeyNeeded.into());
+        return Err(Refusal::key_needed());
     }
     let leader = engine.log.leader();
     let me = core.server_id.clone();
@@ -141,61 +136,50 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     };
     let Some(answer) = answer else {
         if engine.log.leader().is_none() {
-            return Err(not_ready(
-                &msg.message_id,
-                "the members cannot be changed without a leader",
-            ));
+            return Err(not_ready("the members cannot be changed without a leader"));
         }
-        let message_id = msg.message_id.clone();
-        let reason = "the leader has not answered".into();
-        let error = RequestError::NotReady { message_id, reason };
-        return Err(Blocked::WaitForAnswer(error, WAIT_MAX));
+        let reason = "the leader has not answered";
+        let error = Refusal::not_ready(reason);
+        return Err(error.after(Wait::Answer(WAIT_MAX)));
     };
     engine.passed_on.remove(&conn);
     if let MemberContent::Refused { reason, retryable: later } = answer.content {
-        let (message_id, cause) = (msg.message_id.clone(), answer.cause.unwrap_or_default());
-        return Err(RequestError::ChangeRefused { message_id, reason, later }
-            .because(cause)
-            .into());
+        let cause = answer.cause.unwrap_or_default();
+        return Err(Refusal::no_change(reason).retryable_if(later).because(cause));
     }
-    request.reply(core, &answer.content);
+    request.reply(core, Event::Member(answer.content));
     core.charge(conn, REQUEST_WORK, step);
     Ok(())
 }
 
 impl LogEngine {
     /// MEMBER from another server: a forwarded request, or the answer to one.
-    pub(crate) fn handle_member(
-        &mut self,
-        core: &mut Core,
-        peer: PeerMessage,
-    ) -> Result<(), RequestError> {
-        let PeerMessage { from, msg, step } = peer;
-        let content: MemberContent = parse(msg)?;
+    pub(crate) fn handle_member(&mut self, core: &mut Core, peer: FromPeer, heard: &MemberAnswer) {
+        let FromPeer { from, msg, step } = peer;
+        let content = &heard.content;
         if matches!(content, MemberContent::Listed(_) | MemberContent::Refused { .. }) {
-            let Ok(conn) = msg.message_id.parse().map(ConnId) else { return Ok(()) };
+            let Ok(conn) = msg.message_id.parse().map(ConnId) else { return };
             let asked = self.passed_on.get_mut(&conn);
             if let Some(asked) = asked.filter(|asked| asked.leader == *from) {
-                asked.answer = Some(parse(msg)?);
+                asked.answer = Some(heard.clone());
                 step.cm.resume(conn);
             }
-            return Ok(());
+            return;
         }
-        let answer = self.do_if_current(core, &content, msg, step);
-        let answer = Message::of(Kind::Member, core.server_id.as_str())
-            .with_id(&msg.message_id)
-            .with_content(&answer);
-        step.cm.send_to_node(from, &answer);
-        Ok(())
+        let answer = self.do_if_current(core, content, msg, step);
+        step.cm.send_to_node(
+            from,
+            &core.to_peer(PeerMessage::Member(answer)).with_id(&msg.message_id),
+        );
     }
 
     /// Executes the request `asked` of `msg`, unless the members were changed after its position: it may have been
     /// [held back](Self::is_outdated).
-    fn do_if_current(
+    fn do_if_current<C>(
         &mut self,
         core: &mut Core,
         asked: &MemberContent,
-        msg: &Message,
+        msg: &Message<C>,
         step: &Step,
     ) -> MemberAnswer {
         if let Some(Position::Sequence(known)) = msg.position
@@ -250,12 +234,12 @@ impl LogEngine {
     /// is not, because the former leader may have made it.
     fn answer_of_leader(
         &mut self,
-        request: Request,
+        request: Incoming,
         leader: &NodeId,
         asked: &MemberContent,
         me: &NodeId,
     ) -> Option<MemberAnswer> {
-        let Request { conn, msg, step, .. } = request;
+        let Incoming { conn, msg, step, .. } = request;
         let former = self.passed_on.get(&conn);
         if let Some(answer) = former.and_then(|passed_on| passed_on.answer.clone()) {
             return Some(answer);
@@ -267,12 +251,16 @@ impl LogEngine {
             return Some(MemberAnswer::retryable(Cause::Unanswered, UNANSWERED.into()));
         }
         self.passed_on.insert(conn, PassedOn { leader: leader.clone(), answer: None });
-        let request = Message::of(Kind::Member, me.as_str()).with_id(conn.0.to_string());
+        let request = Message::new(
+            me.as_str(),
+            PeerMessage::Member(MemberAnswer { content: asked.clone(), cause: None }),
+        )
+        .with_id(conn.0.to_string());
         let position = msg.position.clone().filter(|it| matches!(it, Position::Sequence(_)));
         let arrival =
             Arrival { applied: self.storage.applied(), clock_ms: self.clocks.of(leader, step) };
         let arrival = (*asked != MemberContent::List).then(|| arrival.into());
-        step.cm.send_to_node(leader, &Message { position, arrival, ..request.with_content(asked) });
+        step.cm.send_to_node(leader, &Message { position, arrival, ..request });
         None
     }
 }

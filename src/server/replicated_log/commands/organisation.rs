@@ -5,21 +5,21 @@ use super::{
     Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, ReplicatedStorage,
     must_have_account,
 };
-use crate::domain::content::ClientJoin;
-use crate::domain::content::bots::{BUILT_IN_COMMANDS, BotCommand};
-use crate::domain::content::home::{TEAM_BYTES_MAX, TeamChange};
-use crate::domain::content::login::Passwords;
 use crate::domain::emoji::{LOGO, own_name};
 use crate::domain::ids::Name;
 use crate::domain::input::{address::meeting_url, keyword, language::check_tag};
 use crate::domain::mentions::{CHANNEL, HERE};
-use crate::domain::refusal_text::{RefusalText, sentence, text};
-use crate::domain::request_checks::{check_id, check_name, parse};
-use crate::domain::{Kind, RefusedRequest, RequestError, Token, TokenId};
-use crate::server::chat_state::Change;
+use crate::domain::sentence::{Sentence, sentence, text};
+use crate::domain::{Token, TokenId};
+use crate::protocol::checks::{check_id, check_name};
+use crate::protocol::content::ClientJoin;
+use crate::protocol::content::bots::{BUILT_IN_COMMANDS, BotCommand};
+use crate::protocol::content::home::{TEAM_BYTES_MAX, TeamChange};
+use crate::protocol::content::login::Passwords;
+use crate::protocol::{Change, Event, Refusal};
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::people::groups::GROUP_MEMBERS_MAX;
-use crate::server::core::{Request, not_ready};
+use crate::server::core::{Incoming, not_ready};
 use crate::server::replicated_log::login::by_address::names_address;
 use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::login::validity::token_time_ms;
@@ -36,15 +36,20 @@ const NO_PASSWORDS: &str = sentence!(
     "an invitation link for many people needs passwords, and this chat has only single sign-on"
 );
 
-pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    change: TeamChange,
+) -> Handled {
     let msg = request.msg;
     check_id(msg)?;
     must_have_account(&engine.storage, request)?;
-    let change = match parse(msg)? {
+    let change = match change {
         TeamChange::Name { name } => {
-            TeamChange::Name { name: one_line(msg, "a team's name", &name, TEAM_BYTES_MAX)? }
+            TeamChange::Name { name: one_line("a team's name", &name, TEAM_BYTES_MAX)? }
         }
         TeamChange::Invite { lasts_ms, uses, .. }
             if !(1..=INVITATION_DAYS_MAX * 86_400_000).contains(&lasts_ms)
@@ -55,31 +60,30 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
                 uses = USES_MAX,
                 count = INVITATION_DAYS_MAX
             );
-            return Err(text.invalid(&msg.message_id).into());
+            return Err(Refusal::invalid(text));
         }
         TeamChange::Invite { .. } if core.settings.passwords == Passwords::No => {
-            return Err(RefusalText::fixed(NO_PASSWORDS).invalid(&msg.message_id).into());
+            return Err(Refusal::invalid(Sentence::fixed(NO_PASSWORDS)));
         }
         TeamChange::Logo { file } => TeamChange::Emoji { name: LOGO.into(), file },
         TeamChange::Emoji { name, file } => TeamChange::Emoji {
-            name: own_name(&name)
-                .ok_or_else(|| RefusalText::fixed(EMOJI_NAME).invalid(&msg.message_id))?,
+            name: own_name(&name).ok_or_else(|| Refusal::invalid(Sentence::fixed(EMOJI_NAME)))?,
             file,
         },
         TeamChange::Command { name, command: BotCommand { bot, hint } } => {
-            let hint = one_line(msg, "a hint", &hint, HINT_BYTES_MAX)?;
-            let name = command_name(&name)
-                .map_err(|reason| RefusalText::fixed(reason).invalid(&msg.message_id))?;
+            let hint = one_line("a hint", &hint, HINT_BYTES_MAX)?;
+            let name =
+                command_name(&name).map_err(|reason| Refusal::invalid(Sentence::fixed(reason)))?;
             TeamChange::Command { name, command: BotCommand { bot, hint } }
         }
-        change => tidied(change, &msg.message_id)?,
+        change => tidied(change)?,
     };
     if let TeamChange::Emoji { file, .. } = change
         && let Some(upload) =
             engine.storage.files.upload_of(&engine.storage.people, request.user, file)
         && !files::is_durable(engine, upload)
     {
-        return Err(not_ready(&msg.message_id, "a majority does not have the picture yet"));
+        return Err(not_ready("a majority does not have the picture yet"));
     }
     if let TeamChange::Invite { .. } = change {
         must_prove(engine, core, request, WayIn::Link, "")?;
@@ -102,12 +106,11 @@ fn command_name(typed: &str) -> Result<String, &'static str> {
 }
 
 /// A group, a meeting service or a language as it is stored, or what is wrong with it.
-pub(super) fn tidied(change: TeamChange, message_id: &str) -> Result<TeamChange, RefusedRequest> {
-    let invalid = |reason| RequestError::InvalidField { message_id: message_id.into(), reason };
+pub(super) fn tidied(change: TeamChange) -> Result<TeamChange, Refusal> {
     Ok(match change {
         TeamChange::Group { members, .. } if members.len() > GROUP_MEMBERS_MAX => {
             let text = text!("a group has at most {count} members", count = GROUP_MEMBERS_MAX);
-            return Err(text.invalid(message_id));
+            return Err(Refusal::invalid(text));
         }
         TeamChange::Group { name, members } => {
             let name = keyword(&name).trim_start_matches('@').to_string();
@@ -115,7 +118,7 @@ pub(super) fn tidied(change: TeamChange, message_id: &str) -> Result<TeamChange,
                 let text = text!(
                     "a group has a name like a user name, such as on-call, and not channel or here"
                 );
-                return Err(text.invalid(message_id));
+                return Err(Refusal::invalid(text));
             }
             TeamChange::Group { name, members }
         }
@@ -123,11 +126,12 @@ pub(super) fn tidied(change: TeamChange, message_id: &str) -> Result<TeamChange,
             let text = text!(
                 "the meeting service needs an address such as https://meet.example.org/, to which the name of a meeting can be appended"
             );
-            let refused = |fault| invalid(format!("the meeting service {fault}")).saying(text);
+            let refused =
+                |fault| Refusal::invalid(format!("the meeting service {fault}")).saying(text);
             TeamChange::Meeting { url: meeting_url(&url).map_err(refused)? }
         }
         TeamChange::Language { language } => {
-            check_tag(&language).map_err(invalid)?;
+            check_tag(&language).map_err(Refusal::invalid)?;
             TeamChange::Language { language }
         }
         change => change,
@@ -145,7 +149,7 @@ fn tell(_: &mut LogEngine, core: &mut Core, done: &mut Committed) {
                     | TeamChange::Command { .. }
             ))
     {
-        notices::ask_all_again(core, Kind::Home, done.step);
+        notices::ask_all_again(core, Event::HomeChanged, done.step);
     }
 }
 
@@ -153,10 +157,10 @@ fn tell(_: &mut LogEngine, core: &mut Core, done: &mut Committed) {
 pub(crate) fn open_invitation(
     storage: &ReplicatedStorage,
     core: &Core,
-    request: Request,
+    request: Incoming,
     join: &ClientJoin,
-) -> Result<Option<TokenId>, RefusedRequest> {
-    let Request { user, msg, step, .. } = request;
+) -> Result<Option<TokenId>, Refusal> {
+    let Incoming { user, msg, step, .. } = request;
     let token = join.password.as_deref().filter(|_| !names_address(msg)).and_then(Token::parse);
     let id = token.map(|token| token.id());
     if id.is_none_or(|id| {
@@ -164,9 +168,9 @@ pub(crate) fn open_invitation(
     }) {
         return Ok(None);
     }
-    check_name(msg, "user name", user)?;
+    check_name("user name", user)?;
     let (text, advice) = if core.settings.passwords == Passwords::No {
-        (RefusalText::fixed(NO_PASSWORDS), "")
+        (Sentence::fixed(NO_PASSWORDS), "")
     } else if !storage.people.is_for_newcomers(user) || core.presence.is_online(user) {
         (text!("this name is taken; choose another one"), "")
     } else if storage.count_accounts() >= core.config.limits.accounts_max {
@@ -174,7 +178,7 @@ pub(crate) fn open_invitation(
     } else {
         return Ok(id);
     };
-    let (message_id, reason) = (msg.message_id.clone(), format!("{text}{advice}"));
-    let error = RequestError::ChangeRefused { message_id, reason, later: false };
+    let reason = format!("{text}{advice}");
+    let error = Refusal::no_change(reason);
     Err(error.advising(&[advice]).saying(text))
 }

@@ -11,20 +11,20 @@
 //!
 //! The id of such a token [has a mark](TokenId::lasting), by which a new password ends it.
 
-use serde::{Deserialize, Serialize};
-
 use super::LogEngine;
 use super::account::operator_session;
-use crate::domain::content::{AccountContent, Devices, NewToken, OwnLogin, Position, Role};
+use crate::domain::TokenId;
 use crate::domain::ids::Name;
-use crate::domain::refusal_text::text;
-use crate::domain::request_checks::check_id;
-use crate::domain::{Kind, Message, RefusedRequest, TokenId};
+use crate::domain::sentence::text;
+use crate::protocol::checks::check_id;
+use crate::protocol::content::{AccountContent, Devices, NewToken, OwnLogin, Position, Role};
+pub(crate) use crate::protocol::entry::accounts::{LinkRequest, Own};
+use crate::protocol::{Event, Message, Refusal};
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::{Account, ReplicatedStorage};
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::replicated_log::login::proof::{RECENT_MS, link_id, must_prove};
 
 /// How long a login lasts without use.
@@ -37,101 +37,84 @@ const LASTING_MAX: usize = 80;
 /// The end of a longer name of a device is cut off, in bytes.
 const DEVICE_BYTES_MAX: usize = 100;
 
-/// The answer to [`OwnLogin::Own`].
-#[derive(Debug, Serialize)]
-#[serde(tag = "kind", rename = "own")]
-struct Own {
-    name: Name,
-    role: Role,
-}
-
-impl LogEngine {
-    /// Handles `asked`, the content of `request`.
-    pub(super) fn handle_own_login(
-        &mut self,
-        core: &mut Core,
-        request: Request,
-        asked: OwnLogin,
-    ) -> Handled {
-        let Request { session, msg, step, .. } = request;
-        check_id(msg)?;
-        let refused = || Denial::needs(Role::Guest).of(msg);
-        let (name, account, used) = self.storage.people.own_login(session).ok_or_else(refused)?;
-        let device = match &asked {
-            OwnLogin::Remember { device, .. } => device_name(device),
-            _ => String::new(),
-        };
-        let change = match (asked, used) {
-            (OwnLogin::Devices, _) => {
-                let devices = account.devices(used, self.storage.log_time_ms());
-                request.reply(core, &Devices { devices });
-                return Ok(());
-            }
-            (OwnLogin::Own, _) => {
-                request.reply(core, &Own { name, role: account.role });
-                return Ok(());
-            }
-            (OwnLogin::Remember { token: Some(id), .. }, None) => {
-                check_space(&self.storage, account, msg)?;
-                lasting(name, id.lasting(), LASTS_MS)
-            }
-            (OwnLogin::Remember { .. }, Some(id)) if id.is_lasting() => {
-                let fresh_until_ms = step.wall_ms.saturating_add(LASTS_MS - RENEWED_MS);
-                // The token of a sign-on has a fixed end.
-                if account.source_of(id).is_some() || account.token(&id, fresh_until_ms).is_some() {
-                    request.reply(core, &AccountContent::Done);
-                    return Ok(());
-                }
-                // A renewal must not pass for a recent login.
-                lasting(name, id, LASTS_MS - RECENT_MS)
-            }
-            (OwnLogin::Forget { token: Some(id) }, _)
-            | (OwnLogin::Forget { token: None }, Some(id))
-                if id.is_lasting() || self.storage.people.must_be_person(session).is_ok() =>
-            {
-                AccountContent::Revoke { name, token: Some(id.to_string()) }
-            }
-            // The token of a bot must not make one that outlives it.
-            _ => return Err(Denial::PROGRAM_TOKEN.of(msg).into()),
-        };
-        submit(self, core, request, change, device)
-    }
-}
-
 /// Submits a `change` of the own tokens as an operator would.
 fn submit(
     engine: &mut LogEngine,
     core: &mut Core,
-    request: Request,
+    request: Incoming,
     change: AccountContent,
     device: String,
 ) -> Handled {
-    core.may_write(request.session, &request.msg.message_id, request.step)?;
+    core.may_write(request.session, request.step)?;
     let content = AccountEntry { change, device, webhook: None, restricted: false };
-    let mut entry = Message::of(Kind::Account, "").with_content(&content);
+    let mut entry = Message::entry("", &content);
     entry.position = Some(Position::Sequence(engine.storage.applied()));
     engine.submit_change(core, request, &operator_session(core, request.conn), entry)
 }
 
-/// The request for a `token` with which the account can be linked to the identity provider, within the next minutes.
-#[derive(Deserialize)]
-#[serde(tag = "kind", rename_all = "snake_case")]
-pub(super) enum LinkRequest {
-    Link { token: TokenId },
+/// Handles `asked`, the content of `request`.
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: OwnLogin,
+) -> Handled {
+    let Incoming { session, msg, step, .. } = request;
+    check_id(msg)?;
+    let refused = || Denial::needs(Role::Guest).of(msg);
+    let (name, account, used) = engine.storage.people.own_login(session).ok_or_else(refused)?;
+    let device = match &asked {
+        OwnLogin::Remember { device, .. } => device_name(device),
+        _ => String::new(),
+    };
+    let change = match (asked, used) {
+        (OwnLogin::Devices, _) => {
+            let devices = account.devices(used, engine.storage.log_time_ms());
+            request.reply(core, Event::Devices(Devices { devices }));
+            return Ok(());
+        }
+        (OwnLogin::Own, _) => {
+            request.reply(core, Event::Own(Own { name, role: account.role }));
+            return Ok(());
+        }
+        (OwnLogin::Remember { token: Some(id), .. }, None) => {
+            check_space(&engine.storage, account)?;
+            lasting(name, id.lasting(), LASTS_MS)
+        }
+        (OwnLogin::Remember { .. }, Some(id)) if id.is_lasting() => {
+            let fresh_until_ms = step.wall_ms.saturating_add(LASTS_MS - RENEWED_MS);
+            // The token of a sign-on has a fixed end.
+            if account.source_of(id).is_some() || account.token(&id, fresh_until_ms).is_some() {
+                request.reply(core, Event::Account(AccountContent::Done));
+                return Ok(());
+            }
+            // A renewal must not pass for a recent login.
+            lasting(name, id, LASTS_MS - RECENT_MS)
+        }
+        (OwnLogin::Forget { token: Some(id) }, _)
+        | (OwnLogin::Forget { token: None }, Some(id))
+            if id.is_lasting() || engine.storage.people.must_be_person(session).is_ok() =>
+        {
+            AccountContent::Revoke { name, token: Some(id.to_string()) }
+        }
+        // The token of a bot must not make one that outlives it.
+        _ => return Err(Denial::PROGRAM_TOKEN.of(msg)),
+    };
+    submit(engine, core, request, change, device)
 }
 
 pub(super) fn permit_link(
     engine: &mut LogEngine,
     core: &mut Core,
-    request: Request,
+    request: Incoming,
     LinkRequest::Link { token }: LinkRequest,
 ) -> Handled {
-    let Request { session, user, msg, .. } = request;
+    let Incoming { session, user, msg, .. } = request;
     check_id(msg)?;
     let (name, account) =
         engine.storage.people.must_be_person(session).map_err(|denial| denial.of(msg))?;
     must_prove(engine, core, request, WayIn::SignOn, user)?;
-    check_space(&engine.storage, account, msg)?;
+    check_space(&engine.storage, account)?;
     let change = lasting(name, link_id(core, token), RECENT_MS);
     submit(engine, core, request, change, "Linking single sign-on".into())
 }
@@ -142,17 +125,13 @@ pub(crate) fn device_name(text: &str) -> String {
 }
 
 /// Refuses a new lasting login to `account` if there are too many.
-fn check_space(
-    storage: &ReplicatedStorage,
-    account: &Account,
-    msg: &Message,
-) -> Result<(), RefusedRequest> {
+fn check_space(storage: &ReplicatedStorage, account: &Account) -> Result<(), Refusal> {
     if account.count_tokens(storage.log_time_ms()) < LASTING_MAX {
         return Ok(());
     }
     let text =
         text!("this account has {count} tokens; an admin can revoke some", count = LASTING_MAX);
-    Err(text.no_change(&msg.message_id))
+    Err(Refusal::no_change(text))
 }
 
 /// The change that makes the token `id` valid for `lasts_ms` from now.

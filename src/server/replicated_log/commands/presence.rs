@@ -43,11 +43,13 @@ use std::sync::Arc;
 use self::missed::received_until;
 use super::away::tell_if_away;
 use super::{Committed, Handler, LogEngine, PLAIN};
-use crate::domain::content::{Connection, Presence, SessionPresence};
-use crate::domain::{Incarnation, Kind, Message, NodeId};
+use crate::domain::{Incarnation, NodeId};
 use crate::network::ConnId;
+use crate::protocol::content::{Connection, Presence, SessionPresence};
+use crate::protocol::peer::contents::Passage;
+use crate::protocol::{Change, Content, Entry, Message, RecordType};
 use crate::server::ServerState;
-use crate::server::chat_state::{Change, Decoded, Denial, Effect, Online, ReplicatedStorage};
+use crate::server::chat_state::{Denial, Effect, Online, ReplicatedStorage};
 use crate::server::core::Core;
 use crate::server::core::presence::SessionInfo;
 use crate::server::replicated_log::login::validity::end_former_owners;
@@ -107,14 +109,16 @@ impl LogEngine {
     pub(crate) fn write_presence(&mut self, core: &mut Core, step: &Step) {
         for mut msg in core.presence.entries.replace(Vec::new()).unwrap_or_default() {
             let session = msg.session.take().unwrap_or_default();
-            if msg.kind() == Kind::ClientLeave
+            let (passage, presence) = &mut msg.content;
+            if *passage == Passage::ClientLeave
                 && let Some(info) = core.presence.get(&session).filter(|info| info.wants_missed())
-                && let Ok(presence) = msg.content.parse::<Presence>()
             {
-                let received = Some(received_until(&self.storage, core, info.away_since, step));
-                msg = msg.with_content(&Presence { received, ..presence });
+                presence.received =
+                    Some(received_until(&self.storage, core, info.away_since, step));
             }
-            self.change_presence(core, NOBODY, &session, msg, step);
+            let entry =
+                msg.map(|(passage, presence)| Content::with(passage.record_type(), &presence));
+            self.change_presence(core, NOBODY, &session, entry, step);
         }
     }
 
@@ -140,12 +144,12 @@ impl LogEngine {
         let Some(known) = known else { return Effect::Refused(Denial::Expired) };
         let epoch = known.epoch;
         // The end of a session has no number, since the leader may request it. It names the connection.
-        if entry.kind() != Kind::ClientLeave
+        if entry.record_type() != RecordType::ClientLeave
             && !core.presence.take_change(session, number_of(entry))
         {
             return Effect::Duplicate;
         }
-        if entry.kind() == Kind::JoinRoom {
+        if entry.record_type() == RecordType::JoinRoom {
             return self.entered(core, session, entry, step);
         }
         if let Change::SessionProfile(said) = entry.change() {
@@ -215,13 +219,13 @@ impl LogEngine {
             && !self.logins.awaited_sessions().any(|awaited| awaited == session)
         {
             // The client has gone since.
-            core.announce_as(Kind::ClientLeave, session, "", true, step);
+            core.announce_as(Passage::ClientLeave, session, "", true, step);
         }
         Effect::Registered
     }
 
     /// A session enters a room, if the rules of the room allow it.
-    fn entered(&mut self, core: &mut Core, session: &str, entry: &Decoded, step: &Step) -> Effect {
+    fn entered(&mut self, core: &mut Core, session: &str, entry: &Entry, step: &Step) -> Effect {
         let (user, room_id) = (&entry.sender_id, &entry.room_id);
         if !core.presence.is_member(session, room_id) {
             let key = if let Change::JoinRoom(entrance) = entry.change() {
@@ -246,7 +250,7 @@ impl LogEngine {
             && !self.own_entries.contains_key(&(session.to_string(), room_id.clone()))
         {
             // Its client does not know.
-            core.announce(Kind::LeaveRoom, session, room_id, step);
+            core.announce(Passage::LeaveRoom, session, room_id, step);
         }
         Effect::Registered
     }
@@ -265,7 +269,7 @@ impl LogEngine {
         };
         let gone: Vec<String> = turn.filter(is_gone).map(|it| it.0.clone()).collect();
         for session in gone {
-            core.announce_as(Kind::ClientLeave, &session, "", true, step);
+            core.announce_as(Passage::ClientLeave, &session, "", true, step);
         }
     }
 
@@ -290,7 +294,7 @@ impl LogEngine {
             let received =
                 Some(info).filter(|it| it.wants_missed()).and_then(|it| self.presence.lost_at(it));
             let presence = Presence { received, ..info.announced(&session) };
-            let mut entry = Message::of(Kind::ClientLeave, &*info.user);
+            let mut entry = Message::of(RecordType::ClientLeave, &*info.user);
             entry.origin.clone_from(&info.server);
             self.change_presence(core, NOBODY, &session, entry.with_content(&presence), step);
         }

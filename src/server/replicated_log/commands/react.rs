@@ -1,19 +1,20 @@
 //! REACT: a user adds an emoji to a message, or takes it back. Members are told as of an [edit].
 
-use super::{Core, Handled, Handler, LogEngine, edit};
-use crate::domain::Cause;
-use crate::domain::content::React;
+use super::{Core, Handled, LogEngine};
 use crate::domain::emoji::{UNKNOWN, as_reaction};
-use crate::domain::request_checks::{invalid, parse};
+use crate::protocol::content::React;
+use crate::protocol::{Cause, Refusal};
 use crate::server::chat_state::store::MessageStore;
-use crate::server::core::Request;
-
-pub(super) const HANDLER: Handler = Handler { request, ..edit::HANDLER };
+use crate::server::core::Incoming;
 
 /// The entry has the emoji itself: the table of another version may differ. A name without a picture counts where the message has it already.
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let react: React = parse(request.msg)?;
-    let unknown = || invalid(request.msg, UNKNOWN).because(Cause::UnknownEmoji);
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    react: React,
+) -> Handled {
+    let unknown = || Refusal::invalid(UNKNOWN).because(Cause::UnknownEmoji);
     let mut emoji = as_reaction(react.emoji.trim()).ok_or_else(unknown)?;
     if emoji.starts_with(':') && engine.storage.files.emoji_named(emoji.trim_matches(':')).is_none()
     {

@@ -1,18 +1,24 @@
 //! READ: a user has read a room up to a message. All sessions of the user are told.
 
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Urgency, notice_of};
-use crate::domain::content::ReadPosition;
-use crate::domain::request_checks::{check_id, parse};
+use crate::protocol::Event;
+use crate::protocol::checks::check_id;
+use crate::protocol::content::ReadPosition;
 use crate::server::chat_state::Overview;
-use crate::server::core::Request;
+use crate::server::core::Incoming;
 
 /// Nearly half of a team's entries are read markers, and nobody is waiting for them.
-pub(super) const HANDLER: Handler = Handler { request, urgency: Urgency::Unhurried, tell, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { urgency: Urgency::Unhurried, tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: ReadPosition,
+) -> Handled {
     check_id(request.msg)?;
     engine.must_be_in(core, request)?;
-    let asked = parse::<ReadPosition>(request.msg)?;
+
     let read = Overview(&engine.storage).complete_read(&request.msg.room_id, asked);
     let entry = request.entry(&read.map_err(|_| engine.blocks.wait(request))?);
     let told = core.presence.sessions_of(request.user).len().saturating_sub(1);
@@ -20,11 +26,11 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    let Some(notice) = notice_of(&engine.storage, done) else { return };
     let user = &done.entry.sender_id;
     // The requested time may be in the future.
-    let marker = engine.storage.marks.read_marker(user, &notice.room_id).unwrap_or_default();
-    let frame = notice.with_content(&marker).to_frame();
+    let marker = engine.storage.marks.read_marker(user, &done.entry.room_id).unwrap_or_default();
+    let Some(notice) = notice_of(&engine.storage, done, Event::Read(marker)) else { return };
+    let frame = notice.to_frame();
     for conn in core.conns_of(core.presence.sessions_of(user)) {
         done.step.cm.send_to_conn(conn, &frame);
     }

@@ -13,15 +13,15 @@
 
 use super::join::resume;
 use super::{Committed, Handler, LogEngine, PLAIN, notice_of};
-use crate::domain::content::{NewName, Rename};
 use crate::domain::ids::Name;
-use crate::domain::refusal_text::text;
-use crate::domain::request_checks::{check_id, parse};
-use crate::domain::{Kind, Message, RefusedRequest};
-use crate::server::chat_state::{Change, Effect, ReplicatedStorage};
+use crate::domain::sentence::text;
+use crate::protocol::checks::check_id;
+use crate::protocol::content::{NewName, Rename};
+use crate::protocol::{Change, Event, Message, Refusal};
+use crate::server::chat_state::{Effect, ReplicatedStorage};
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::presence::SessionInfo;
-use crate::server::core::{Core, Handled, Request, not_ready};
+use crate::server::core::{Core, Handled, Incoming, not_ready};
 use crate::server::replicated_log::create_rooms;
 use crate::server::replicated_log::login::validity::end_former_owners;
 use crate::server::step::Step;
@@ -29,27 +29,32 @@ use crate::server::step::Step;
 /// A RENAME has no room. Under this name its progress is kept in [`own_entries`](LogEngine::own_entries).
 const NO_ROOM: &str = "";
 
-pub(super) const HANDLER: Handler = Handler { request, tell, answer: resume, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { tell, answer: resume, ..PLAIN };
 
 /// The request waits until its entry is applied, and is then handled again.
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, msg, step, .. } = request;
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    Rename { name }: Rename,
+) -> Handled {
+    let Incoming { conn, session, msg, step, .. } = request;
     check_id(msg)?;
-    let waits = not_ready(&msg.message_id, "the new name is not committed yet");
+    let waits = not_ready("the new name is not committed yet");
     let key = (session.to_string(), NO_ROOM.to_string());
     if let Some(own) = engine.own_entries.get(&key) {
         let applied = own.ok_or(waits)?;
         engine.own_entries.remove(&key);
         if applied.refusal().is_some() {
-            return Err(taken(msg).into());
+            return Err(taken());
         }
-        request.send(&core.ack(msg));
+        request.send(core.ack(msg));
         return Ok(());
     }
-    let Rename { name } = parse(msg)?;
+
     let is_used = core.presence.holder_of_name(&name, session, step.now).is_some();
     if is_used || engine.storage.account(&name).is_some() || engine.storage.is_erasing(&name) {
-        return Err(taken(msg).into());
+        return Err(taken());
     }
     let told = core.count_acquaintances(session) + core.presence.watchers.of(&name).count();
     // Another guest may take the name before this entry is applied.
@@ -62,14 +67,13 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 
 /// The session has its new name here, too.
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    let (Some(notice), Some(session)) = (notice_of(&engine.storage, done), &done.entry.session)
-    else {
-        return;
-    };
-    if let Change::Rename(NewName { name, .. }) = done.entry.change() {
-        let rename = Rename { name: name.clone() };
-        core.rename(session, &notice.with_content(&rename), &rename.name, done.step);
-        end_former_owners(&engine.storage, core, &rename.name, done.step);
+    if let (Change::Rename(NewName { name, .. }), Some(session)) =
+        (done.entry.change(), &done.entry.session)
+        && let Some(notice) =
+            notice_of(&engine.storage, done, Event::Rename(Rename { name: name.clone() }))
+    {
+        core.rename(session, &notice, name, done.step);
+        end_former_owners(&engine.storage, core, name, done.step);
     }
 }
 
@@ -96,15 +100,14 @@ pub(crate) fn follow_names(storage: &ReplicatedStorage, core: &mut Core, step: &
     };
     let renamed: Vec<_> = core.presence.all().filter_map(new_name).collect();
     for (session, former, name) in renamed {
-        let notice = Message::of(Kind::Rename, former);
-        let notice = notice.with_content(&Rename { name: name.clone() });
+        let notice = Message::new(former, Event::Rename(Rename { name: name.clone() }));
         core.rename(&session, &notice, &name, step);
     }
 }
 
 impl Core {
     /// Gives `session` the name `name`, and tells those who know its user.
-    fn rename(&mut self, session: &str, notice: &Message, name: &Name, step: &Step) {
+    fn rename(&mut self, session: &str, notice: &Message<Event>, name: &Name, step: &Step) {
         self.presence.rename(session, name);
         if let Some(client) = self.clients.get_mut(session) {
             client.user = name.as_str().into();
@@ -113,7 +116,6 @@ impl Core {
     }
 }
 
-fn taken(msg: &Message) -> RefusedRequest {
-    text!("the name is taken, or yours is that of an account; choose another")
-        .no_change(&msg.message_id)
+fn taken() -> Refusal {
+    Refusal::no_change(text!("the name is taken, or yours is that of an account; choose another"))
 }

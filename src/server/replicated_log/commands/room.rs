@@ -2,13 +2,13 @@
 
 use super::person::one_line;
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, invite, must_have_account};
-use crate::domain::content::membership::RoomChange;
 use crate::domain::input::name::readable;
-use crate::domain::refusal_text::text;
-use crate::domain::request_checks::{check_id, check_name, parse};
-use crate::domain::{Cause, Message, RefusedRequest};
+use crate::domain::sentence::text;
+use crate::protocol::checks::{check_id, check_name};
+use crate::protocol::content::membership::RoomChange;
+use crate::protocol::{Cause, Refusal};
 use crate::server::chat_state::Denial;
-use crate::server::core::Request;
+use crate::server::core::Incoming;
 use crate::server::replicated_log::keep_while_used;
 use crate::server::replicated_log::queries::names;
 
@@ -17,13 +17,18 @@ const TITLE_BYTES_MAX: usize = 200;
 /// The longest description, in bytes.
 const DESCRIPTION_BYTES_MAX: usize = 1000;
 
-pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: RoomChange,
+) -> Handled {
     let (msg, storage) = (request.msg, &engine.storage);
     check_id(msg)?;
     must_have_account(storage, request)?;
-    let change = checked_change(msg)?;
+    let change = checked_change(asked, msg.room_id.is_empty())?;
     let title = change.title.as_deref().filter(|title| !title.is_empty());
     let exists = |room_id: &str| names::exists(engine, core, room_id);
     let namesake = change.title.as_ref().and_then(|title| {
@@ -37,16 +42,16 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         (_, Some(_), _) if change.is_new || storage.may_read(request.session, &msg.room_id) => {
             // Without the right to choose a title, nobody can test whether a private room has it.
             let denial = storage.rights().denial_of_change(request.session, &msg.room_id, &change);
-            return Err(denial.unwrap_or(Denial::RoomExists).to_error(&msg.message_id, msg).into());
+            return Err(denial.unwrap_or(Denial::RoomExists).of(msg));
         }
         (true, _, Some(title)) => {
             free_name(title, |id| exists(id) || storage.rooms.mistaken_for(id).is_some())
         }
         (true, _, None) => {
-            return Err(text!("a new room needs a title").invalid(&msg.message_id).into());
+            return Err(Refusal::invalid(text!("a new room needs a title")));
         }
         (false, ..) => {
-            check_name(msg, "room name", &msg.room_id)?;
+            check_name("room name", &msg.room_id)?;
             let known = Some(msg.room_id.clone()).filter(|it| change.leave || exists(it));
             known.ok_or_else(|| Denial::NO_READER.of(msg))?
         }
@@ -54,30 +59,27 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     let most = core.config.limits.rooms_max;
     if !change.leave && !storage.has_space_for_access_list(&room_id, most) {
         let text = text!("{count} rooms have a title or an access list", count = most);
-        let refusal = RefusedRequest::limit(&msg.message_id, text, "--rooms-max");
-        return Err(RefusedRequest { cause: Cause::TooManyRooms, ..refusal }.into());
+        let refusal = Refusal::limit_of(text, "--rooms-max");
+        return Err(Refusal { cause: Cause::TooManyRooms, ..refusal });
     }
     let entry = request.entry(&change).in_room(&room_id);
     if change.is_new {
-        core.may_enter(Request { msg: &entry, ..request }, is_repeat, core.managed_rooms.len())?;
+        core.may_enter(request.session, &room_id, is_repeat, core.managed_rooms.len())?;
     }
     // Each server may then check all clients in the room.
     engine.submit_note(core, request, entry, core.presence.count_sessions_in(&room_id))
 }
 
 /// The content of `msg`, as the log gets it.
-fn checked_change(msg: &Message) -> Result<RoomChange, RefusedRequest> {
-    let (asked, is_new) = (parse::<RoomChange>(msg)?, msg.room_id.is_empty());
+fn checked_change(asked: RoomChange, is_new: bool) -> Result<RoomChange, Refusal> {
     if asked.leave {
         return Ok(RoomChange { leave: true, ..RoomChange::default() });
     }
     // People type the sign before a room's name.
     let title = asked.title.as_deref().map(|it| it.trim().trim_start_matches('#'));
-    let title = title.map(|it| one_line(msg, "a title", it, TITLE_BYTES_MAX)).transpose()?;
-    let description = asked
-        .description
-        .as_deref()
-        .map(|it| one_line(msg, "a description", it, DESCRIPTION_BYTES_MAX));
+    let title = title.map(|it| one_line("a title", it, TITLE_BYTES_MAX)).transpose()?;
+    let description =
+        asked.description.as_deref().map(|it| one_line("a description", it, DESCRIPTION_BYTES_MAX));
     Ok(RoomChange { title, description: description.transpose()?, is_new, ..asked })
 }
 

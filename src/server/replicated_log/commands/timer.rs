@@ -1,25 +1,29 @@
 //! TIMER: an account sets, changes, cancels or lists its timers. Its clients learn of a change as of one of their rooms.
 
-use super::{Core, Denial, Handled, Handler, LogEngine, PLAIN, must_have_account};
-use crate::domain::content::timer::{NextTimes, Purpose, TimerList, TimerRequest};
+use super::{Core, Denial, Handled, LogEngine, must_have_account};
 use crate::domain::ids::partner;
-use crate::domain::refusal_text::text;
-use crate::domain::request_checks::{check_id, invalid, parse};
+use crate::domain::sentence::text;
 use crate::domain::timestamp::is_jump;
+use crate::protocol::checks::check_id;
+use crate::protocol::content::timer::{NextTimes, Purpose, TimerList, TimerRequest};
+use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::repeating::times_after;
-use crate::server::core::Request;
+use crate::server::core::Incoming;
 
 /// How many times of a rule a client gets.
 const TIMES_SHOWN: usize = 3;
 
-pub(super) const HANDLER: Handler = Handler { request, ..PLAIN };
-
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, user, msg, step } = request;
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    mut asked: TimerRequest,
+) -> Handled {
+    let Incoming { conn, session, user, msg, step } = request;
     check_id(msg)?;
     must_have_account(&engine.storage, request)?;
-    let (mut asked, storage): (TimerRequest, _) = (parse(msg)?, &engine.storage);
-    asked.fault().map_or(Ok(()), |text| Err(text.invalid(&msg.message_id)))?;
+    let storage = &engine.storage;
+    asked.fault().map_or(Ok(()), |text| Err(Refusal::invalid(text)))?;
     let mut times = Vec::new();
     if let Some(repeat) = asked.repeat() {
         // The timer will go by the leader's clock, even if this server's clock is wrong.
@@ -30,13 +34,13 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             let text = text!(
                 "a repetition needs weekdays or a day of the month, a time of day, and a zone such as Europe/Berlin"
             );
-            return Err(text.invalid(&msg.message_id).into());
+            return Err(Refusal::invalid(text));
         }
     }
     if let TimerRequest::Set(timer) = &mut asked
         && let Some(preview) = timer.link_preview.take()
     {
-        preview.check().map_err(|reason| invalid(msg, &reason))?;
+        preview.check().map_err(Refusal::invalid)?;
         timer.link_preview =
             storage.people.has_link_previews().then(|| preview.with_picture(None).into());
     }
@@ -59,11 +63,11 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             let timers: Vec<_> =
                 storage.marks.timers(user).iter().filter(|it| it.set_ms > 0).cloned().collect();
             core.charge_bytes(conn, timers.iter().map(|timer| 100 + timer.bytes()).sum(), step);
-            request.reply(core, &TimerList { timers });
+            request.reply(core, Event::Timers(TimerList { timers }));
             return Ok(());
         }
         TimerRequest::Times { .. } => {
-            request.reply(core, &NextTimes { times });
+            request.reply(core, Event::NextTimes(NextTimes { times }));
             return Ok(());
         }
         // The rights count when it fires. This only tells its owner early.
@@ -74,7 +78,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             if partner(room_id, user).is_some_and(|it| {
                 !storage.people.has_account(it) || !rights.may_know_user(user, it)
             }) {
-                return Err(Denial::NoUser.of(msg).into());
+                return Err(Denial::NoUser.of(msg));
             }
             entry.room_id.clone_from(room_id);
         }
@@ -83,7 +87,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if is_outside {
         // The user may just have joined the room at another server.
         engine.must_be_current(session, msg)?;
-        return Err(Denial::REPEAT_OF_OUTSIDER.of(msg).into());
+        return Err(Denial::REPEAT_OF_OUTSIDER.of(msg));
     }
     engine.submit_note(core, request, entry, 1)
 }

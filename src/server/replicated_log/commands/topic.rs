@@ -1,20 +1,29 @@
 //! TOPIC: a member sets the topic of a room.
 
-use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, notice_of};
-use crate::domain::content::{Position, TOPIC_BYTES_MAX, TopicChange};
-use crate::server::core::Request;
+use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, check_length, notice_of};
+use crate::protocol::content::{Position, TOPIC_BYTES_MAX, TopicChange};
+use crate::protocol::{Change, Event};
+use crate::server::core::Incoming;
 
-pub(super) const HANDLER: Handler = Handler { request, tell, ..PLAIN };
+pub(super) const HANDLER: Handler = Handler { tell, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    change: TopicChange,
+) -> Handled {
     request.must_be_of_member(core)?;
-    let change = request.parse(|it: &TopicChange| &it.text, TOPIC_BYTES_MAX)?;
+    check_length(&change.text, TOPIC_BYTES_MAX)?;
     engine.change_room(core, request, &change)
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
-    let Some(mut notice) = notice_of(&engine.storage, done) else { return };
+    let Change::Topic(topic) = done.entry.change() else { return };
+    let Some(mut notice) = notice_of(&engine.storage, done, Event::Topic(topic.clone())) else {
+        return;
+    };
     // The history has it too, so a client that returns does not need it again.
     notice.position = done.entry.seq.map(Position::Sequence);
-    core.show(&notice.room_id, &notice.to_frame(), done.step);
+    core.show(&notice.room_id, &notice, done.step);
 }

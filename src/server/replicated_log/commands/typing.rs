@@ -1,23 +1,25 @@
 //! TYPING: a member is typing. Its server tells the other servers directly, because the notice is useless a few seconds later.
 
-use super::{Core, Handled, Handler, LogEngine, PLAIN, Step};
-use crate::domain::content::Typing;
-use crate::domain::request_checks::parse;
-use crate::domain::{Kind, Message};
-use crate::server::core::Request;
+use super::{Core, Handled, LogEngine, Step};
+use crate::protocol::content::Typing;
+use crate::protocol::{Event, Message, PeerMessage};
+use crate::server::core::Incoming;
 use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
-use crate::server::replicated_log::notices;
+use crate::server::replicated_log::{notices, sites};
 
-pub(super) const HANDLER: Handler = Handler { request, ..PLAIN };
-
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, user, msg, step } = request;
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    typing: Typing,
+) -> Handled {
+    let Incoming { conn, session, user, msg, step } = request;
     engine.must_be_in(core, request)?;
     engine.storage.rights().check_writing(session, user, &msg.room_id).map_err(|it| it.of(msg))?;
-    let notice = Message::of(Kind::Typing, user).in_room(&msg.room_id);
-    let notice = notice.with_content(&parse::<Typing>(msg)?);
-    step.cm.broadcast_to_all(&notice);
+    let notice = Message::new(user, typing).in_room(&msg.room_id);
+    step.cm.broadcast_to_all(&notice.carrying(PeerMessage::Typing(typing)));
     engine.show_typing(core, &notice, step);
+    sites::pass_typing_on(engine, core, &notice, step);
     let told = core.presence.count_sessions_in(&msg.room_id) as u64;
     core.charge(conn, REQUEST_WORK + told * NOTICE_WORK, step);
     Ok(())
@@ -25,7 +27,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 
 impl LogEngine {
     /// Sends `notice` to the other users here that are in its room, and may show it.
-    pub(crate) fn show_typing(&self, core: &Core, notice: &Message, step: &Step) {
+    pub(crate) fn show_typing(&self, core: &Core, notice: &Message<Typing>, step: &Step) {
         let mut others = self.conns_in(core, &notice.room_id);
         others.retain(|conn| core.is_receiver(*conn, |page| page.may_show(&notice.room_id)));
         if others.is_empty() {
@@ -33,6 +35,6 @@ impl LogEngine {
         }
         let own = core.conns_of(core.presence.sessions_of(&notice.sender_id));
         others.retain(|conn| !own.contains(conn));
-        notices::send(core, others, notice, step);
+        notices::send(core, others, &notice.carrying(Event::Typing(notice.content)), step);
     }
 }

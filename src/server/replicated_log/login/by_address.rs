@@ -3,14 +3,14 @@
 //! Promise: a refusal does not reveal whether an address is known. An unknown address costs the same hash as a wrong password, and the
 //! pauses after wrong guesses count for the address, not for its account.
 
-use crate::domain::Message;
-use crate::domain::content::mail::Email;
+use crate::domain::email::Email;
+use crate::protocol::{Message, Request};
 use crate::server::chat_state::{Account, Tag};
-use crate::server::core::{Handled, Request};
+use crate::server::core::{Handled, Incoming};
 use crate::server::replicated_log::LogEngine;
 
 /// Whether the CLIENT_JOIN `msg` names an address.
-pub(crate) fn names_address(msg: &Message) -> bool {
+pub(crate) fn names_address(msg: &Message<Request>) -> bool {
     msg.sender_id.contains('@')
 }
 
@@ -18,7 +18,7 @@ pub(crate) fn names_address(msg: &Message) -> bool {
 /// it is the address itself, which no account can have as its name.
 pub(crate) fn user_of(
     engine: &mut LogEngine,
-    request: Request,
+    request: Incoming,
     address: &Email,
 ) -> Handled<String> {
     if !engine.logins.by_conn.contains_key(&request.conn) {

@@ -2,27 +2,25 @@
 
 use super::password::Proof;
 use super::validity::token_time_ms;
-use crate::domain::content::ClientJoin;
-use crate::domain::content::login::Passwords;
-use crate::domain::refusal_text::{sentence, text};
 use crate::domain::secret::password_refusal;
-use crate::domain::{Message, RefusedRequest, RequestError, Token, TokenId};
+use crate::domain::sentence::{Sentence, sentence, text};
+use crate::domain::{Token, TokenId};
+use crate::protocol::content::ClientJoin;
+use crate::protocol::content::login::Passwords;
+use crate::protocol::{Code, Refusal};
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::core::{Blocked, Core, Handled, Request};
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::step::Step;
 
 /// The longest password, in bytes. Longer ones would only fill the queue.
 const PASSWORD_BYTES_MAX: usize = 1024;
 
-const PASSWORDS_OFF: [&str; 2] = [
-    "PASSWORDS_OFF",
-    sentence!(
-        "passwords are turned off; sign on in the chat page, and make a token there for other clients"
-    ),
-];
+const PASSWORDS_OFF: &str = sentence!(
+    "passwords are turned off; sign on in the chat page, and make a token there for other clients"
+);
 
 /// Whether the session of `request` has logged in before, in a way that this server honours.
-pub(super) fn has_logged_in(storage: &ReplicatedStorage, core: &Core, request: Request) -> bool {
+pub(super) fn has_logged_in(storage: &ReplicatedStorage, core: &Core, request: Incoming) -> bool {
     storage.is_logged_in(request.session, request.user)
         && storage
             .people
@@ -34,22 +32,24 @@ pub(super) fn has_logged_in(storage: &ReplicatedStorage, core: &Core, request: R
 pub(super) fn proof_of_token(
     storage: &ReplicatedStorage,
     passwords: Passwords,
-    request: Request,
+    request: Incoming,
     join: &ClientJoin,
 ) -> Handled<Option<Proof>> {
-    let Request { user, msg, step, .. } = request;
-    let wrong = || RequestError::WrongPassword { message_id: msg.message_id.clone() };
+    let Incoming { user, step, .. } = request;
+
     match token_of(storage, user, join, step) {
         Some((id, false)) => {
             let token = Some(id);
             storage
                 .account(user)
                 .filter(|it| it.is_honoured(token, passwords))
-                .ok_or_else(wrong)?;
+                .ok_or_else(Refusal::wrong_password)?;
             Ok(Some(Proof { checked: storage.applied(), token, ..Proof::default() }))
         }
         None if join.password.as_deref().and_then(Token::parse).is_some() => Ok(None),
-        _ if passwords == Passwords::No => Err(Blocked::RefuseAs(wrong(), &PASSWORDS_OFF)),
+        _ if passwords == Passwords::No => {
+            Err(Refusal::new(Code::PasswordsOff, Sentence::fixed(PASSWORDS_OFF)))
+        }
         _ => Ok(None),
     }
 }
@@ -67,26 +67,25 @@ pub(super) fn token_of(
 }
 
 /// The password to hash, and the one that replaces it if it is right.
-pub(super) fn passwords_of<'a>(
-    msg: &Message,
-    join: &'a ClientJoin,
+pub(super) fn passwords_of(
+    join: &ClientJoin,
     is_invited: bool,
-) -> Result<(&'a str, Option<&'a str>), RefusedRequest> {
+) -> Result<(&str, Option<&str>), Refusal> {
     let given = join.password.as_deref().unwrap_or_default();
     let chosen = join.new_password.as_deref().filter(|chosen| is_invited || *chosen != given);
     if let Some(fault) = chosen.and_then(password_refusal) {
-        return Err(fault.invalid(&msg.message_id));
+        return Err(Refusal::invalid(fault));
     }
     let (password, new_password) = match chosen {
         None if is_invited => {
-            return Err(RequestError::ChoosePassword { message_id: msg.message_id.clone() }.into());
+            return Err(Refusal::choose_password());
         }
         Some(chosen) if is_invited => (chosen, None),
         _ => (given, chosen),
     };
     if password.len().max(new_password.map_or(0, str::len)) > PASSWORD_BYTES_MAX {
         let text = text!("a password has at most {count} bytes", count = PASSWORD_BYTES_MAX);
-        return Err(text.invalid(&msg.message_id));
+        return Err(Refusal::invalid(text));
     }
     Ok((password, new_password))
 }

@@ -6,84 +6,82 @@
 use std::time::Duration;
 
 use qrcodegen::{QrCode, QrCodeEcc};
-use serde_json::{Value, json};
 
 use super::too_many;
-use crate::domain::content::login::{FactorSecret, NewFactor, Passwords, SecondFactor};
 use crate::domain::ids::Name;
-use crate::domain::refusal_text::sentence;
-use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Message, RequestError, Token, TokenId};
+use crate::domain::sentence::{Sentence, sentence};
+use crate::domain::{SecretText, Token, TokenId};
+use crate::protocol::content::login::{
+    FactorSecret, LoginAnswer, NewFactor, Passwords, SecondFactor,
+};
+use crate::protocol::{Code, Refusal, Request};
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::chat_state::accounts::factor::{Code, Factor, FactorProof};
-use crate::server::core::{Blocked, Handled, Request};
+use crate::server::chat_state::accounts::factor::{Code as FactorCode, Factor, FactorProof};
+use crate::server::core::{Handled, Incoming};
 
 const RECOVERY_CODES_MAX: usize = 10;
 /// A recovery code is too long to be guessed, so it needs neither a slow hash nor a pause.
 const RECOVERY_CHARS_MIN: usize = 20;
 
-const CODE_NEEDED: [&str; 2] = [
-    "CODE_NEEDED",
-    sentence!(
-        "this account has a second factor; log in to the chat page, and make a token there for this client"
-    ),
-];
-const FACTOR_NEEDED: [&str; 2] = [
-    "FACTOR_NEEDED",
-    sentence!("this account must have a second factor; the chat page sets one up"),
-];
-const WRONG_CODE: [&str; 2] = ["WRONG_CODE", sentence!("the code is wrong, or was used before")];
+const CODE_NEEDED: &str = sentence!(
+    "this account has a second factor; log in to the chat page, and make a token there for this client"
+);
+const FACTOR_NEEDED: &str =
+    sentence!("this account must have a second factor; the chat page sets one up");
+const WRONG_CODE: &str = sentence!("the code is wrong, or was used before");
 
-fn refusal(msg: &Message, words: &'static [&str; 2]) -> Blocked {
-    Blocked::RefuseAs(RequestError::WrongPassword { message_id: msg.message_id.clone() }, words)
-}
-
-pub(super) fn wrong_code(msg: &Message) -> Blocked {
-    refusal(msg, &WRONG_CODE)
+pub(super) fn wrong_code() -> Refusal {
+    Refusal::new(Code::WrongCode, Sentence::fixed(WRONG_CODE))
 }
 
 /// What the entry for `request`, a CLIENT_JOIN with the right password, has to say about the second factor.
 pub(super) fn check(
     storage: &ReplicatedStorage,
     passwords: Passwords,
-    request: Request,
+    request: Incoming,
 ) -> Handled<Option<FactorProof>> {
-    let Request { user, msg, step, .. } = request;
-    let SecondFactor { code, new_factor, drop_factor } = parse(msg)?;
+    let Incoming { user, msg, step, .. } = request;
+    let factor = if let Request::ClientJoin(asked) = &msg.content {
+        Some(asked.factor.clone())
+    } else {
+        None
+    };
+    let SecondFactor { code, new_factor, drop_factor } = factor.unwrap_or_default();
     let account = storage.account(user);
     let present = account.and_then(|it| it.factor.as_deref());
     let is_needed =
         account.map_or(passwords == Passwords::WithCode, |it| it.needs_factor(passwords));
     if is_needed && new_factor.is_none() && (present.is_none() || drop_factor) {
-        return Err(refusal(msg, &FACTOR_NEEDED));
+        return Err(Refusal::new(Code::FactorNeeded, Sentence::fixed(FACTOR_NEEDED)));
     }
-    let new = new_factor.map(|it| enrol(it, msg, step.wall_ms)).transpose()?;
-    let code = present.map(|it| compare(it, code, msg, step.wall_ms)).transpose()?;
+    let new = new_factor.map(|it| enrol(it, step.wall_ms)).transpose()?;
+    let code = present.map(|it| compare(it, code, step.wall_ms)).transpose()?;
     let replaces = drop_factor || new.is_some();
     Ok((code.is_some() || new.is_some()).then_some(FactorProof { code, replaces, new }))
 }
 
-fn compare(factor: &Factor, typed: Option<String>, msg: &Message, now_ms: u64) -> Handled<Code> {
-    let typed = typed.ok_or_else(|| refusal(msg, &CODE_NEEDED))?;
+fn compare(factor: &Factor, typed: Option<SecretText>, now_ms: u64) -> Handled<FactorCode> {
+    let typed =
+        typed.ok_or_else(|| Refusal::new(Code::CodeNeeded, Sentence::fixed(CODE_NEEDED)))?;
     if let Some(id) = recovery_id(&typed).filter(|id| factor.recovery.contains(id)) {
-        return Ok(Code::Recovery(id));
+        return Ok(FactorCode::Recovery(id));
     }
     if let Some(pause_ms @ 1..) = factor.paused_until_ms.checked_sub(now_ms) {
         let pause = Duration::from_millis(pause_ms);
-        return Err(too_many(msg, "too many codes were wrong", pause).into());
+        return Err(too_many("too many codes were wrong", pause));
     }
-    Ok(step_of(&factor.secret, &typed, now_ms).map_or(Code::Wrong, Code::Step))
+    Ok(step_of(&factor.secret, &typed, now_ms).map_or(FactorCode::Wrong, FactorCode::Step))
 }
 
-fn enrol(new: NewFactor, msg: &Message, now_ms: u64) -> Handled<Box<Factor>> {
+fn enrol(new: NewFactor, now_ms: u64) -> Handled<Box<Factor>> {
     let ids: Option<_> = new.recovery.iter().map(|it| recovery_id(it)).collect();
     let recovery = ids.filter(|_| new.recovery.len() <= RECOVERY_CODES_MAX).ok_or_else(|| {
         let rule = format!(
             "give at most {RECOVERY_CODES_MAX} recovery codes, each of at least {RECOVERY_CHARS_MIN} letters or digits"
         );
-        invalid(msg, &rule)
+        Refusal::invalid(rule)
     })?;
-    let step = step_of(&new.secret, &new.code, now_ms).ok_or_else(|| wrong_code(msg))?;
+    let step = step_of(&new.secret, &new.code, now_ms).ok_or_else(wrong_code)?;
     Ok(Factor::new(new.secret, recovery, step).into())
 }
 
@@ -105,7 +103,7 @@ fn step_of(secret: &FactorSecret, typed: &str, now_ms: u64) -> Option<u64> {
 }
 
 /// What an app needs for the account `name` of `chat`: the key to type, the address to open, and the rows of its QR code.
-pub(crate) fn for_app(chat: &str, name: &Name, secret: &FactorSecret) -> Value {
+pub(crate) fn for_app(chat: &str, name: &Name, secret: &FactorSecret) -> LoginAnswer {
     let key = totp_rs::Secret::new_stack(secret.0).to_base32();
     let encoded = |byte: u8| match byte {
         // A colon would end the name of the chat, even if it is encoded.
@@ -118,7 +116,7 @@ pub(crate) fn for_app(chat: &str, name: &Name, secret: &FactorSecret) -> Value {
     let qr = QrCode::encode_text(&url, QrCodeEcc::Low).expect("names are short");
     let row = |y| (0..qr.size()).map(|x| if qr.get_module(x, y) { '1' } else { '0' }).collect();
     let rows: Vec<String> = (0..qr.size()).map(row).collect();
-    json!({ "kind": "qr", "key": key, "url": url, "rows": rows })
+    LoginAnswer::Qr { key: key.into(), url: url.into(), rows }
 }
 
 #[cfg(test)]

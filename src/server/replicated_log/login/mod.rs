@@ -34,15 +34,17 @@ use self::queue::{Guesses, LoginQueue};
 use self::registrations::{check_applied_login, registers};
 use self::validity::{TIME_IN_DOUBT, only_seems_expired};
 use super::LogEngine;
-use crate::domain::content::{ClientJoin, LoginStatus, Position, Profile};
-use crate::domain::{Kind, Message, RequestError, Token};
+use crate::domain::Token;
 use crate::network::ConnId;
 use crate::network::fairness::source_of;
+use crate::protocol::content::{ClientJoin, LoginStatus, Position, Profile};
+use crate::protocol::peer::contents::Passage;
+use crate::protocol::{Refusal, Wait};
 use crate::server::chat_state::{Account, Denial, ReplicatedStorage};
 use crate::server::core::connections::{HASH_WAIT_MAX, WAIT_MAX};
 use crate::server::core::limits::Writer;
 use crate::server::core::presence::SESSIONS_MAX;
-use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
+use crate::server::core::{Core, Handled, Incoming, not_ready};
 use crate::server::replicated_log::commands::organisation::open_invitation;
 use crate::server::step::Step;
 
@@ -136,9 +138,9 @@ impl Logins {
     }
 
     /// Refuses a login for now.
-    fn refuse(&mut self, msg: &Message, reason: &'static str, pause: Duration) -> RequestError {
+    fn refuse(&mut self, reason: &'static str, pause: Duration) -> Refusal {
         self.refused += 1;
-        too_many(msg, reason, pause)
+        too_many(reason, pause)
     }
 
     /// Queues the password of a client for checking, unless too many are waiting or this client is guessing. With an
@@ -147,26 +149,24 @@ impl Logins {
         &mut self,
         storage: &ReplicatedStorage,
         core: &Core,
-        request: Request,
+        request: Incoming,
         join: &ClientJoin,
     ) -> Handled {
-        let Request { conn, user, msg, step, .. } = request;
+        let Incoming { conn, user, msg, step, .. } = request;
         // What the client has typed: the user name or an address.
-        let (message_id, name) = (msg.message_id.clone(), &msg.sender_id);
+        let name = &msg.sender_id;
         let invitation = token_of(storage, user, join, step).map(|(id, _)| id);
         let invitation = invitation.or(open_invitation(storage, core, request, join)?);
         let token = join.password.as_deref().and_then(Token::parse);
         if let Some(token) = token.filter(|_| invitation.is_none()) {
             if only_seems_expired(storage, user, token.id().lasting()) {
-                return Err(
-                    RequestError::NotReady { message_id, reason: TIME_IN_DOUBT.into() }.into()
-                );
+                return Err(Refusal::not_ready(TIME_IN_DOUBT));
             }
             // A token that is not valid is no password either. Nobody can guess one, so this needs no pause.
             self.wrong += 1;
-            return Err(RequestError::WrongPassword { message_id }.into());
+            return Err(Refusal::wrong_password());
         }
-        let (password, new_password) = passwords_of(msg, join, invitation.is_some())?;
+        let (password, new_password) = passwords_of(join, invitation.is_some())?;
         let Some(address) = core.conns.get(&conn).map(|conn| conn.addr.ip()) else { return Ok(()) };
         let Some(attempt) = self.by_conn.get(&conn).map(|known| known.number) else {
             return Ok(());
@@ -178,10 +178,10 @@ impl Logins {
             && let Some(pause) = logins.guesses.pause(source, name, step.now)
         {
             let reason = "too many wrong passwords came from your address";
-            return Err(logins.refuse(msg, reason, pause).into());
+            return Err(logins.refuse(reason, pause));
         }
         let verifier = match invitation {
-            None => storage.account(user).and_then(Account::password).map(String::from),
+            None => storage.account(user).and_then(Account::password).map(Into::into),
             Some(_) => None,
         };
         // Where guests are refused, clients must not find out which names have an account.
@@ -194,7 +194,7 @@ impl Logins {
             source,
             name: name.clone(),
             password: password.into(),
-            new_password: new_password.map(String::from),
+            new_password: new_password.map(Into::into),
             verifier,
             proof: Proof {
                 checked: storage.applied(),
@@ -210,16 +210,16 @@ impl Logins {
         }
         if !is_taken {
             let reason = "too many logins from your address are queued";
-            return Err(logins.refuse(msg, reason, TRY_AGAIN).into());
+            return Err(logins.refuse(reason, TRY_AGAIN));
         }
         logins.set(conn, Login::Hashing(source));
         Ok(())
     }
 }
 
-fn too_many(msg: &Message, reason: &'static str, pause: Duration) -> RequestError {
+fn too_many(reason: &'static str, pause: Duration) -> Refusal {
     let seconds = pause.as_millis().div_ceil(1000) as u64;
-    RequestError::TooManyLogins { message_id: msg.message_id.clone(), reason, seconds }
+    Refusal::too_many_logins(reason, seconds)
 }
 
 impl LogEngine {
@@ -228,22 +228,21 @@ impl LogEngine {
     pub(crate) fn check_login(
         &mut self,
         core: &mut Core,
-        request: Request,
+        request: Incoming,
         join: &ClientJoin,
     ) -> Handled<bool> {
-        let Request { conn, session, user, msg, step } = request;
-        let message_id = msg.message_id.clone();
-        let reason = "the login is not committed yet".into();
-        let waits = RequestError::NotReady { message_id: message_id.clone(), reason };
+        let Incoming { conn, session, user, step, .. } = request;
+        let reason = "the login is not committed yet";
+        let waits = Refusal::not_ready(reason);
         match self.attempt(core, request) {
-            Login::Placed { .. } => return Err(Blocked::WaitForAnswer(waits, WAIT_MAX)),
+            Login::Placed { .. } => return Err(waits.after(Wait::Answer(WAIT_MAX))),
             &mut Login::Applied { outcome: Ok(()), epoch } => {
                 let is_known = check_applied_login(&self.storage, core, request, epoch)?;
                 self.logins.by_conn.remove(&conn);
                 return Ok(is_known);
             }
             Login::Applied { outcome: Err(Denial::Expired), .. } => {
-                return Err(RequestError::SessionExpired { message_id }.into());
+                return Err(Refusal::session_expired());
             }
             // If it was refused, the account or the owner of the name has changed since the check.
             _ => {}
@@ -265,23 +264,23 @@ impl LogEngine {
             if is_new
                 && core.clients.values().filter(|it| *it.user == *user).count() >= SESSIONS_MAX
             {
-                return Err(self.logins.refuse(msg, MANY_SESSIONS, TRY_AGAIN).into());
+                return Err(self.logins.refuse(MANY_SESSIONS, TRY_AGAIN));
             }
             // No entry will check whether the account has changed while the password was hashed.
             if proof
                 .as_ref()
                 .is_some_and(|it| !self.storage.accepts_login(user, it.checked, it.token))
             {
-                return Err(RequestError::WrongPassword { message_id }.into());
+                return Err(Refusal::wrong_password());
             }
             let has_code = proof.as_ref().is_some_and(|it| it.factor.is_some());
             if has_code || !is_known && self.storage.people.is_restricted(user) {
                 // Only an entry decides about a code. Without one, a restricted guest would read what a stranger reads.
-                return Err(Blocked::Wait(waits));
+                return Err(waits.after(Wait::Change));
             }
             // Without an entry, this server may be behind the client, and would repeat private messages.
             if let Some(Position::Sequence(after)) = join.after {
-                self.must_have_applied(after, msg)?;
+                self.must_have_applied(after)?;
             }
             // The client can still read. Others do not see it.
             self.logins.has_unseen = true;
@@ -290,25 +289,25 @@ impl LogEngine {
         core.check_session(request, join.connection)?;
         // Only who has logged in learns this. Without the check an entry would be written for each attempt.
         if core.presence.is_one_too_many(session, user) {
-            return Err(self.logins.refuse(msg, MANY_SESSIONS, TRY_AGAIN).into());
+            return Err(self.logins.refuse(MANY_SESSIONS, TRY_AGAIN));
         }
         let real_name = |profile: Option<&Profile>| profile.map(|it| it.real_name.clone());
         let known = real_name(core.presence.get(session).and_then(|it| it.profile.as_deref()));
         let is_changed = known.is_some() && known != real_name(join.profile.as_ref());
         let told = if is_changed { core.count_acquaintances(session) } else { 0 };
         if (is_known || proof.is_some()) && !core.may_pay_login(user, told, step) {
-            return Err(self.logins.refuse(msg, BUSY_USER, Duration::from_secs(1)).into());
+            return Err(self.logins.refuse(BUSY_USER, Duration::from_secs(1)));
         }
         if proof.as_ref().is_some_and(|proof| proof.token.is_none() || proof.verifier.is_some()) {
             self.logins.password_proven_at.insert(conn, step.now);
         }
         self.place_login(core, request, join, proof);
-        Err(Blocked::WaitForAnswer(waits, WAIT_MAX))
+        Err(waits.after(Wait::Answer(WAIT_MAX)))
     }
 
     /// The progress of the login that `conn` requests: message id, session and user. Ends another one of the same connection.
-    fn attempt(&mut self, core: &mut Core, request: Request) -> &mut Login {
-        let Request { conn, session, user, msg, step } = request;
+    fn attempt(&mut self, core: &mut Core, request: Incoming) -> &mut Login {
+        let Incoming { conn, session, user, msg, step } = request;
         let request = [&msg.message_id, session, user];
         if self.logins.by_conn.get(&conn).is_none_or(|known| known.request != request) {
             self.forget_login(core, conn, step);
@@ -323,12 +322,11 @@ impl LogEngine {
     fn check_password(
         &mut self,
         core: &mut Core,
-        request: Request,
+        request: Incoming,
         join: &ClientJoin,
     ) -> Handled<Proof> {
-        let Request { conn, msg, .. } = request;
-        let message_id = msg.message_id.clone();
-        let busy = Blocked::WaitForAnswer(too_many(msg, CROWDED, TRY_AGAIN), HASH_WAIT_MAX);
+        let Incoming { conn, msg, .. } = request;
+        let busy = too_many(CROWDED, TRY_AGAIN).after(Wait::Answer(HASH_WAIT_MAX));
         let Some(attempt) = self.logins.by_conn.get_mut(&conn) else { return Err(busy) };
         match mem::take(&mut attempt.login) {
             Login::Hashed(Some(proof)) => {
@@ -337,10 +335,10 @@ impl LogEngine {
             }
             Login::Applied { outcome: Err(Denial::WrongCode), .. } => {
                 self.logins.wrong += 1;
-                return Err(factor::wrong_code(msg));
+                return Err(factor::wrong_code());
             }
-            Login::Hashed(None) => return Err(RequestError::WrongPassword { message_id }.into()),
-            Login::Displaced => return Err(self.logins.refuse(msg, CROWDED, TRY_AGAIN).into()),
+            Login::Hashed(None) => return Err(Refusal::wrong_password()),
+            Login::Displaced => return Err(self.logins.refuse(CROWDED, TRY_AGAIN)),
             hashing @ Login::Hashing(_) => attempt.login = hashing,
             Login::Begun | Login::Placed { .. } | Login::Applied { .. } => {
                 // This server must know the accounts and tokens that were committed before.
@@ -409,7 +407,7 @@ impl LogEngine {
             Login::Placed { id, .. } => _ = self.forwards.done(&session, &id),
             // All servers believe that the client is here.
             Login::Applied { outcome: Ok(()), .. } if !core.clients.contains_key(&session) => {
-                core.announce_as(Kind::ClientLeave, &session, "", true, step);
+                core.announce_as(Passage::ClientLeave, &session, "", true, step);
             }
             _ => {}
         }
@@ -420,19 +418,18 @@ impl LogEngine {
 fn check_guest(
     storage: &ReplicatedStorage,
     core: &mut Core,
-    request: Request,
+    request: Incoming,
     join: &ClientJoin,
 ) -> Handled {
-    let Request { session, user, msg, step, .. } = request;
-    let message_id = msg.message_id.clone();
+    let Incoming { session, user, step, .. } = request;
     if storage.is_erasing(user) && core.takes_guests() {
-        return Err(not_ready(&message_id, "this name is not free yet"));
+        return Err(not_ready("this name is not free yet"));
     }
     let known = storage.session(session);
     if core.takes_guests() && storage.account(user).is_none() {
         if known.is_some_and(|known| known.login.is_some()) {
             // The account of this session was removed. Its client starts a new session as a guest.
-            return Err(RequestError::SessionExpired { message_id }.into());
+            return Err(Refusal::session_expired());
         }
         // A server that has restarted counts sessions of the past as present for a grace time. The log knows who owns the name.
         if storage.has_name(session, user) && storage.owner_since(user).is_some() {
@@ -444,8 +441,8 @@ fn check_guest(
             None => Ok(()),
         };
     }
-    let error = RequestError::PasswordNeeded { message_id, name: user.into() };
+    let error = Refusal::password_needed(user);
     // The session may have logged in on another server, and that entry may not be applied here yet.
     let may_follow = known.is_none() && join.since.is_some();
-    Err(if may_follow { Blocked::Wait(error) } else { error.into() })
+    Err(if may_follow { error.after(Wait::Change) } else { error })
 }

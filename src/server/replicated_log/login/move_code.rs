@@ -7,15 +7,15 @@
 //!
 //! The sites share the cluster's key, which seals the code. An unused code that has expired still brings the drafts, once, but no login.
 
-use serde_json::json;
-
 use super::proof::key_of;
 use crate::domain::ids::Name;
-use crate::domain::refusal_text::sentence;
-use crate::domain::{Key, Kind, Message, Token, TokenId};
+use crate::domain::sentence::sentence;
+use crate::domain::{Key, Token, TokenId};
+use crate::protocol::content::login::LoginAnswer;
+use crate::protocol::{Event, Message};
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::accounts::logins::{LoginEntry, USED_CODE};
-use crate::server::core::{Core, Handled, Request, not_ready};
+use crate::server::core::{Core, Handled, Incoming, not_ready};
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::commands::account::operator_session;
 use crate::server::replicated_log::pipeline::Answer;
@@ -64,7 +64,7 @@ fn key_of_drafts(core: &Core, token: TokenId) -> String {
 pub(crate) fn depart(
     engine: &LogEngine,
     core: &Core,
-    request: Request,
+    request: Incoming,
     name: Name,
     token: &str,
 ) -> Handled {
@@ -75,7 +75,7 @@ pub(crate) fn depart(
     let token = token.ok_or_else(|| NO_CODE.of(request.msg))?;
     let code = MoveCode { name, token, until_ms: now_ms.saturating_add(LASTS_MS) };
     let (code, key) = (code.sealed(&key_of(core)), key_of_drafts(core, token));
-    request.reply(core, &json!({ "kind": "departed", "code": code, "key": key }));
+    request.reply(core, Event::Login(LoginAnswer::Departed { code: code.into(), key: key.into() }));
     Ok(())
 }
 
@@ -83,26 +83,26 @@ pub(crate) fn depart(
 pub(crate) fn arrive(
     engine: &mut LogEngine,
     core: &mut Core,
-    request: Request,
+    request: Incoming,
     code: &str,
     new: TokenId,
 ) -> Handled {
-    let Request { conn, msg, step, .. } = request;
+    let Incoming { conn, msg, step, .. } = request;
     let MoveCode { name, token: old, until_ms } =
         MoveCode::parse(code, &key_of(core)).ok_or_else(|| NO_CODE.of(msg))?;
     engine.must_be_current(&conn.to_string(), msg)?;
     if engine.storage.sites.is_elsewhere(&name) {
-        return Err(not_ready(&msg.message_id, "the account has not arrived at this site"));
+        return Err(not_ready("the account has not arrived at this site"));
     }
     let account = engine.storage.account(&name);
     let is_valid = |id| account.is_some_and(|account| account.token(&id, step.wall_ms).is_some());
     let new = Some(new.lasting()).filter(|_| step.wall_ms < until_ms);
     if !is_valid(old) && !new.is_some_and(is_valid) {
-        return Err(USED_CODE.of(msg).into());
+        return Err(USED_CODE.of(msg));
     }
-    let entry = Message::of(Kind::Login, "").with_content(&LoginEntry::Exchange { name, old, new });
+    let entry = Message::entry("", &LoginEntry::Exchange { name, old, new });
     let session = &operator_session(core, conn);
-    engine.submit_change(core, Request { session, ..request }, session, entry)
+    engine.submit_change(core, Incoming { session, ..request }, session, entry)
 }
 
 /// Answers the request whose entry has ended the token `old`. `is_logged_in` says whether a new token has replaced it.
@@ -116,9 +116,12 @@ pub(crate) fn answer(
     let id = &answer.entry.message_id;
     if !answer.refuse(core, id, step) {
         let key = key_of_drafts(core, old);
-        let content = json!({ "kind": "arrived", "key": key, "logged_in": is_logged_in });
-        let reply = Message::of(Kind::Login, core.server_id.as_str()).with_id(id);
-        step.cm.send_to_conn(answer.conn, &reply.with_content(&content).to_frame());
+        core.answer(
+            answer.conn,
+            id,
+            Event::Login(LoginAnswer::Arrived { key: key.into(), logged_in: is_logged_in }),
+            step,
+        );
     }
 }
 

@@ -23,7 +23,7 @@ use argon2::{ARGON2ID_IDENT, Algorithm, Argon2, Block, Params, Version};
 use unicode_normalization::UnicodeNormalization as _;
 
 use crate::domain::secret::{normal_password, stored_password};
-use crate::domain::{Index, TokenId};
+use crate::domain::{Index, SecretText, TokenId};
 use crate::network::ConnId;
 use crate::server::chat_state::accounts::factor::FactorProof;
 
@@ -111,11 +111,11 @@ pub struct HashJob {
     pub(super) source: IpAddr,
     /// The user name.
     pub(super) name: String,
-    pub(super) password: String,
+    pub(super) password: SecretText,
     /// The password that replaces it, if it is right.
-    pub(super) new_password: Option<String>,
+    pub(super) new_password: Option<SecretText>,
     /// The hash to check against; `None` if the user name has no account, or the password is a new one.
-    pub(super) verifier: Option<String>,
+    pub(super) verifier: Option<SecretText>,
     /// The result if the password is correct.
     pub(super) proof: Proof,
 }
@@ -145,7 +145,7 @@ pub(crate) struct Proof {
     /// Whether the password creates its account.
     pub(super) registers: bool,
     /// The hash of the new password, if one was chosen.
-    pub(super) verifier: Option<String>,
+    pub(super) verifier: Option<SecretText>,
     pub(super) factor: Option<FactorProof>,
 }
 
@@ -154,11 +154,14 @@ impl HashJob {
     pub fn run(self, salt: &Random, memory: &mut HashMemory) -> Hashed {
         let proof = if let Some(verifier) = &self.verifier {
             is_right(&self.password, verifier, memory).then(|| {
-                let verifier = self.new_password.as_ref().map(|it| verifier_of(it, salt, memory));
+                let verifier = self
+                    .new_password
+                    .as_ref()
+                    .map(|password| verifier_of(password, salt, memory).into());
                 Proof { verifier, ..self.proof }
             })
         } else {
-            let verifier = Some(verifier_of(&self.password, salt, memory));
+            let verifier = Some(verifier_of(&self.password, salt, memory).into());
             for form in &forms(&self.password)[1..] {
                 std::hint::black_box(try_verifier_of(form, salt, memory));
             }
@@ -183,7 +186,7 @@ mod tests {
 
     fn job(password: &str, verifier: Option<&str>, proof: Proof) -> HashJob {
         let (name, source) = ("alice".to_string(), [127, 0, 0, 1].into());
-        let (password, verifier) = (password.to_string(), verifier.map(str::to_string));
+        let (password, verifier) = (password.into(), verifier.map(Into::into));
         HashJob {
             conn: ConnId(1),
             attempt: 1,

@@ -5,12 +5,13 @@
 
 use std::time::Duration;
 
-use crate::domain::refusal_text::sentence;
-use crate::domain::{Key, RequestError, Token, TokenId};
+use crate::domain::sentence::{Sentence, sentence};
+use crate::domain::{Key, Token, TokenId};
+use crate::protocol::{Code, Refusal};
 use crate::server::chat_state::accounts::logins::Source;
 use crate::server::chat_state::accounts::ways_in::{Proof, WayIn};
 use crate::server::chat_state::{Account, Denial};
-use crate::server::core::{Blocked, Core, Handled, Request};
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::commands::own_login::LASTS_MS;
@@ -18,14 +19,10 @@ use crate::server::replicated_log::commands::own_login::LASTS_MS;
 /// How long a login counts as proof, in milliseconds.
 pub(crate) const RECENT_MS: u64 = 10 * 60 * 1000;
 
-const PASSWORD_NEEDED: [&str; 2] = [
-    "PROOF_NEEDED",
-    sentence!("this change needs your password; log in again, and repeat it within 10 minutes"),
-];
-const SIGN_ON_NEEDED: [&str; 2] = [
-    "SIGN_ON_NEEDED",
-    sentence!("this change needs a recent sign-on; sign on again, and repeat it within 10 minutes"),
-];
+const PASSWORD_NEEDED: &str =
+    sentence!("this change needs your password; log in again, and repeat it within 10 minutes");
+const SIGN_ON_NEEDED: &str =
+    sentence!("this change needs a recent sign-on; sign on again, and repeat it within 10 minutes");
 
 /// How a session has logged in.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -45,7 +42,7 @@ enum Credential {
 pub(crate) fn must_prove(
     engine: &LogEngine,
     core: &Core,
-    request: Request,
+    request: Incoming,
     way: WayIn,
     owner: &str,
 ) -> Handled {
@@ -63,21 +60,24 @@ pub(crate) fn must_prove(
         // Nobody could give a better proof for the account of a bot.
         (_, Credential::Program) if !account.has_owner() => true,
         (_, Credential::Program | Credential::OwnToken) => {
-            return Err(Denial::PROGRAM_TOKEN.of(request.msg).into());
+            return Err(Denial::PROGRAM_TOKEN.of(request.msg));
         }
     };
     if is_proven || ChatFault::SessionIsProof.is_planted() {
         return Ok(());
     }
-    let words = if account.linked.is_some() { &SIGN_ON_NEEDED } else { &PASSWORD_NEEDED };
-    let (message_id, reason) = (request.msg.message_id.clone(), words[1].into());
-    Err(Blocked::RefuseAs(RequestError::NotAllowed { message_id, reason }, words))
+    let (code, words) = if account.linked.is_some() {
+        (Code::SignOnNeeded, SIGN_ON_NEEDED)
+    } else {
+        (Code::ProofNeeded, PASSWORD_NEEDED)
+    };
+    Err(Refusal::new(code, Sentence::fixed(words)))
 }
 
 fn credential_of(
     engine: &LogEngine,
     core: &Core,
-    Request { conn, step, .. }: Request,
+    Incoming { conn, step, .. }: Incoming,
     account: &Account,
     token: Option<TokenId>,
 ) -> Credential {

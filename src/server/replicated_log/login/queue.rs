@@ -168,7 +168,7 @@ mod tests {
     }
 
     fn job(source: u8, conn: u64) -> HashJob {
-        let (name, password) = ("name".to_string(), "p".to_string());
+        let (name, password) = ("name".to_string(), "p".into());
         let (conn, source) = (ConnId(conn), address(source));
         HashJob {
             conn,

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use super::password::Proof;
 use super::validity::why_ended;
 use super::{LogEngine, Login, Logins};
-use crate::domain::content::{ClientJoin, Connection, Registration};
 use crate::domain::secret::password_refusal;
-use crate::domain::{Kind, Message, RefusedRequest, RequestError};
+use crate::protocol::content::{ClientJoin, Connection, Registration};
+use crate::protocol::{Message, Refusal};
 use crate::server::chat_state::accounts::factor::WithFactor;
 use crate::server::chat_state::{ReplicatedStorage, SESSION_KEPT_MS};
 use crate::server::core::limits::Writer;
-use crate::server::core::{Core, Request};
+use crate::server::core::{Core, Incoming};
 use crate::server::replicated_log::forwarding::Outgoing;
 use crate::server::replicated_log::pipeline::Answer;
 use crate::server::step::Step;
@@ -24,11 +24,11 @@ impl LogEngine {
     pub(super) fn place_login(
         &mut self,
         core: &mut Core,
-        request: Request,
+        request: Incoming,
         join: &ClientJoin,
         proof: Option<Proof>,
     ) {
-        let Request { conn, session, user, step, .. } = request;
+        let Incoming { conn, session, user, step, .. } = request;
         if self.storage.session(session).is_none() {
             core.note_login(conn, Writer::new(session, user, proof.is_some()), step);
         }
@@ -48,7 +48,7 @@ impl LogEngine {
             connection: Some(Connection { epoch, profile: profile.map(Arc::new) }),
         };
         let content = WithFactor { registration, factor: proof.factor };
-        let entry = Message::of(Kind::ClientJoin, user).with_content(&content);
+        let entry = Message::entry(user, &content);
         let id = self.change_presence(core, conn, session, entry, step);
         self.logins.set(conn, Login::Placed { id, epoch });
     }
@@ -67,7 +67,7 @@ impl LogEngine {
             }
             // If it takes a day to commit this, the session counts as used until then, and may expire.
             let renewal = Registration { since: known.used_ms, ..Registration::default() };
-            let msg = Message::of(Kind::ClientJoin, &*client.user).with_content(&renewal);
+            let msg = Message::entry(&*client.user, &renewal);
             let msg = Message { session: Some(session.clone()), ..msg };
             self.forwards.push(session, Outgoing { conn: client.conn, since: step.now, msg });
         }
@@ -91,35 +91,35 @@ impl Logins {
     }
 }
 
-/// Whether the entry for `msg`, a CLIENT_JOIN, still counts. Later entries may have been applied before the request is handled again.
+/// Whether the entry for `request`, a CLIENT_JOIN, still counts. Later entries may have been applied before the request is handled again.
 /// `epoch` is the number of its connection. Returns whether `session` has logged in to an account.
 pub(crate) fn check_applied_login(
     storage: &ReplicatedStorage,
     core: &Core,
-    request: Request,
+    request: Incoming,
     epoch: u64,
-) -> Result<bool, RequestError> {
-    let Request { session, user, msg, .. } = request;
-    let (message_id, name) = (msg.message_id.clone(), user.to_string());
+) -> Result<bool, Refusal> {
+    let Incoming { session, user, .. } = request;
+    let name = user.to_string();
     let online = core.presence.get(session);
     if let Some(later) = online.filter(|it| it.epoch > epoch) {
         // The client has connected again, and that entry is applied too.
-        return Err(RequestError::SessionMoved { node: later.node.to_string() });
+        return Err(Refusal::session_moved(&later.node));
     }
     let is_known = storage.is_logged_in(session, &name);
     if !is_known && (storage.account(&name).is_some() || !core.takes_guests()) {
         // The account is newer than the entry, or the login no longer counts.
-        return Err(why_ended(storage, core, session, name, message_id));
+        return Err(why_ended(storage, core, session, name));
     }
     if !storage.has_name(session, &name) || !storage.may_stay(session, &name) {
         // A later entry has renamed the session, has given its name to another guest, or has removed its account.
-        return Err(RequestError::SessionExpired { message_id });
+        return Err(Refusal::session_expired());
     }
     let here = Some(&core.config.incarnation);
     if !online.is_some_and(|it| it.epoch == epoch && it.server.as_ref() == here) {
         // Nobody would see this client, or could remove it from a room.
-        let reason = "the session has ended during the login; connect again".into();
-        return Err(RequestError::NotReady { message_id, reason });
+        let reason = "the session has ended during the login; connect again";
+        return Err(Refusal::not_ready(reason));
     }
     Ok(is_known)
 }
@@ -128,9 +128,9 @@ pub(crate) fn check_applied_login(
 pub(crate) fn registers(
     storage: &ReplicatedStorage,
     core: &Core,
-    request: Request,
+    request: Incoming,
     password: &str,
-) -> Result<bool, RefusedRequest> {
+) -> Result<bool, Refusal> {
     let msg = request.msg;
     let registers = core.settings.is_registration_open
         && !super::by_address::names_address(msg)
@@ -138,7 +138,7 @@ pub(crate) fn registers(
         && !storage.is_erasing(&msg.sender_id)
         && storage.count_accounts() < core.config.limits.accounts_max;
     match password_refusal(password) {
-        Some(fault) if registers => Err(fault.invalid(&msg.message_id)),
+        Some(fault) if registers => Err(Refusal::invalid(fault)),
         _ => Ok(registers),
     }
 }

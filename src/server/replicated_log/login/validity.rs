@@ -10,7 +10,8 @@
 use std::collections::BTreeSet;
 
 use super::{LogEngine, Logins};
-use crate::domain::{RequestError, TokenId};
+use crate::domain::TokenId;
+use crate::protocol::Refusal;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::core::Core;
 use crate::server::planted::ChatFault;
@@ -129,10 +130,10 @@ impl LogEngine {
                 || has_outlived_token(&self.storage, &session, step)
             {
                 log::info!("the login of {name} no longer counts: its session ends");
-                let error = why_ended(&self.storage, core, &session, name, String::new());
+                let error = why_ended(&self.storage, core, &session, name);
                 // Its name is free at once, and its memberships end.
                 core.session_left(&session, step);
-                core.refuse(conn, &error, step);
+                core.refuse(conn, "", &error, step);
             } else if is_in_closed_room(&self.storage, &self.feeds, core, &session) {
                 refuse_all(core, [conn], "you may no longer read one of your rooms", step);
             }
@@ -147,13 +148,12 @@ pub(super) fn why_ended(
     core: &Core,
     session: &str,
     name: String,
-    message_id: String,
-) -> RequestError {
+) -> Refusal {
     let had_login = core.presence.get(session).is_some_and(|info| info.logged_in);
     if had_login && storage.session(session).is_none() {
-        RequestError::SessionExpired { message_id }
+        Refusal::session_expired()
     } else {
-        RequestError::PasswordNeeded { message_id, name }
+        Refusal::password_needed(&name)
     }
 }
 
@@ -197,7 +197,7 @@ pub(crate) fn end_former_owners(
         former.filter_map(|session| Some((session.clone(), core.clients.get(session)?.conn)));
     for (session, conn) in here.collect::<Vec<_>>() {
         core.session_left(&session, step);
-        core.refuse(conn, &RequestError::SessionExpired { message_id: String::new() }, step);
+        core.refuse(conn, "", &Refusal::session_expired(), step);
     }
 }
 

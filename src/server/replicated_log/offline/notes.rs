@@ -1,11 +1,11 @@
 //! What the records without an index say about a data folder: its chat, that chat's ancestry, and the members' addresses.
 
-use crate::domain::content::ancestry::Lineage;
-use crate::domain::content::ancestry::copies::CopyRank;
-use crate::domain::content::ancestry::terms::TermEnds;
-use crate::domain::content::machines::Machines;
-use crate::domain::content::{Members, MembersContent};
-use crate::domain::{Kind, Message};
+use crate::protocol::content::ancestry::Lineage;
+use crate::protocol::content::ancestry::copies::CopyRank;
+use crate::protocol::content::ancestry::terms::TermEnds;
+use crate::protocol::content::machines::Machines;
+use crate::protocol::content::{Members, MembersContent};
+use crate::protocol::{Message, RecordType};
 use crate::server::consensus::raft::RaftNode;
 
 /// The last record of each kind.
@@ -18,10 +18,10 @@ pub(super) struct Notes {
 
 impl Notes {
     pub(super) fn take(&mut self, record: &Message) {
-        if record.kind() != Kind::Members || record.seq.is_some() {
+        if record.record_type() != RecordType::Members || record.seq.is_some() {
             return;
         }
-        if let Ok(MembersContent::Valid { members }) = record.content.parse() {
+        if let Some(MembersContent::Valid { members }) = record.members_note() {
             self.founders = Some(members);
         } else if let Some(lineage) = Lineage::of_record(record) {
             self.lineage = lineage;
@@ -38,8 +38,11 @@ impl Notes {
         let is_upkeep = |index: &u64| {
             log.read(*index).is_some_and(|entry| {
                 matches!(
-                    entry.kind(),
-                    Kind::Noop | Kind::Members | Kind::ClientJoin | Kind::ClientLeave
+                    entry.record_type(),
+                    RecordType::Noop
+                        | RecordType::Members
+                        | RecordType::ClientJoin
+                        | RecordType::ClientLeave
                 )
             })
         };

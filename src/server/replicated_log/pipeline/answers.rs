@@ -1,10 +1,10 @@
 //! The end of the pipeline: a client learns what its entry has done.
 
 use super::{LogEngine, handler_after};
-use crate::domain::Message;
-use crate::domain::stamped_chat::ack_of;
 use crate::network::ConnId;
-use crate::server::chat_state::{Decoded, Denial, Effect};
+use crate::protocol::content::Position;
+use crate::protocol::{Entry, Message};
+use crate::server::chat_state::{Denial, Effect};
 use crate::server::core::Core;
 use crate::server::replicated_log::notices;
 use crate::server::step::Step;
@@ -13,7 +13,7 @@ use crate::server::step::Step;
 #[derive(Clone, Debug)]
 pub(crate) struct Answer {
     pub(crate) conn: ConnId,
-    pub(crate) entry: Decoded,
+    pub(crate) entry: Entry,
     /// The effect of the entry.
     pub(crate) applied: Effect,
 }
@@ -36,7 +36,7 @@ impl Answer {
             // The session cannot resume; its client begins a new one under the same name.
             core.session_left(self.session(), step);
         }
-        core.refuse(self.conn, refusal.to_error(message_id, &self.entry), step);
+        core.refuse(self.conn, message_id, &refusal.of_entry(&self.entry), step);
         true
     }
 }
@@ -68,6 +68,8 @@ impl LogEngine {
         // A visitor was not sent its message, which has the index.
         let index = || self.storage.people.find_keyed(entry, 0).and_then(Result::ok).or(entry.seq);
         let seq = notices::is_visitor(core, conn).then(index).flatten();
-        step.cm.send_to_conn(conn, &ack_of(entry, core.server_id.as_str(), seq, position));
+        let ack = core.ack(entry).in_room(&entry.room_id);
+        step.cm
+            .send_event(conn, Message { seq, position: position.map(Position::Sequence), ..ack });
     }
 }

@@ -25,8 +25,9 @@ use std::mem;
 use std::time::{Duration, Instant};
 
 use super::{LogEngine, Pipeline};
-use crate::domain::content::Arrival;
-use crate::domain::{Index, Message, NodeId};
+use crate::domain::{Index, NodeId};
+use crate::protocol::Message;
+use crate::protocol::content::Arrival;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::LogReplica;
 use crate::server::core::connections::WAIT_MAX;
@@ -123,7 +124,7 @@ pub(super) fn arrival_of(storage: &ReplicatedStorage, msg: &Message) -> Option<B
 }
 
 /// Leader: whether the forwarded `msg` is a change that is too old. `clock_ms` is the time by the clock that its heartbeats have.
-pub(crate) fn is_late(msg: &Message, clock_ms: u64) -> bool {
+pub(crate) fn is_late<C>(msg: &Message<C>, clock_ms: u64) -> bool {
     let age = |arrival: &Arrival| Duration::from_millis(clock_ms.saturating_sub(arrival.clock_ms));
     msg.arrival.as_deref().is_some_and(|arrival| age(arrival) > WAIT_MAX)
 }

@@ -5,16 +5,18 @@
 use std::collections::BTreeSet;
 
 use super::history::{PAGE_BYTES, UNPACK_WORK};
-use super::{Core, Handled, LogEngine, Request};
-use crate::domain::content::{InboxItem, InboxPage, InboxRequest, Reason, RoomList};
+use super::{Core, Handled, Incoming, LogEngine};
 use crate::domain::ids::{partner, partners};
-use crate::domain::request_checks::parse;
-use crate::domain::stamped_chat::as_shown;
+use crate::protocol::Event;
+use crate::protocol::content::{
+    InboxItem, InboxPage, InboxRequest, Reason, RoomList, StatusRequest,
+};
+use crate::protocol::stamped_chat::as_shown;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::store::Read;
 use crate::server::chat_state::{Denial, ReplicatedStorage};
-use crate::server::core::status::{first_page, rooms_after};
+use crate::server::core::status::first_page;
 use crate::server::engine::{Engine, Reader};
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
@@ -27,10 +29,15 @@ const PAGE_ITEMS: usize = 20;
 /// The work of counting what is unread in a room, in microseconds.
 const COUNT_WORK: u64 = 30;
 
-pub(crate) fn rooms(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, user, msg, step } = request;
+pub(crate) fn rooms(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: StatusRequest,
+) -> Handled {
+    let Incoming { conn, session, user, msg, step } = request;
     must_have_account(&engine.storage, request)?;
-    let (storage, after) = (&engine.storage, rooms_after(msg)?);
+    let (storage, after) = (&engine.storage, asked.after.unwrap_or_default());
     let unread: Vec<&InboxItem> = engine.inbox(core, request).filter(|it| !it.is_read).collect();
     let names: BTreeSet<&String> = if msg.room_id.is_empty() {
         Overview(storage)
@@ -42,7 +49,7 @@ pub(crate) fn rooms(engine: &mut LogEngine, core: &mut Core, request: Request) -
     {
         [&msg.room_id].into()
     } else {
-        return Err(Denial::NO_READER.of(msg).into());
+        return Err(Denial::NO_READER.of(msg));
     };
     let (names, has_more) = first_page(names.into_iter().filter(|it| **it > after), PAGE_ROOMS);
     // A vector first, so that all missing blocks are read at once.
@@ -60,21 +67,29 @@ pub(crate) fn rooms(engine: &mut LogEngine, core: &mut Core, request: Request) -
         room.writing = storage.rooms.with_rank(&msg.room_id, Rank::Writer);
     }
     core.charge(conn, (1 + rooms.len() as u64) * COUNT_WORK, step);
-    request.send(&request.answer(core, &RoomList { rooms, next }).in_room(&msg.room_id));
+    request
+        .send(request.answer(core, Event::Rooms(RoomList { rooms, next })).in_room(&msg.room_id));
     Ok(())
 }
 
-pub(crate) fn inbox(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(crate) fn inbox(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: InboxRequest,
+) -> Handled {
     must_have_account(&engine.storage, request)?;
-    let asked: InboxRequest = parse(request.msg)?;
+
     let items =
         engine.inbox(core, request).rev().filter(|it| asked.before.is_none_or(|at| it.index < at));
     let (items, has_more) = first_page(items, PAGE_ITEMS);
     let sent = fill(&engine.storage, &items, has_more).and_then(|page| {
-        let answer = request.answer(core, &page).to_frame();
-        let all = page.items.iter().map(|item| (&*item.room_id, item.index));
-        send_messages(engine, core, request, &answer, all)
-            .map(|()| (page.items.len(), answer.len()))
+        let all: Vec<_> =
+            page.items.iter().map(|item| (item.room_id.clone(), item.index)).collect();
+        Ok((
+            all.len(),
+            send_messages(engine, core, request, request.answer(core, Event::Inbox(page)), &all)?,
+        ))
     });
     let (count, bytes) = sent.map_err(|_| engine.blocks.wait(request))?;
     core.charge(request.conn, (1 + count as u64) * UNPACK_WORK, request.step);
@@ -87,7 +102,7 @@ impl LogEngine {
     fn inbox<'a>(
         &'a self,
         core: &'a Core,
-        request: Request<'a>,
+        request: Incoming<'a>,
     ) -> impl DoubleEndedIterator<Item = &'a InboxItem> {
         self.storage.marks.inbox(request.user).iter().filter(move |item| match item.reason {
             _ if ChatFault::OpenInbox.is_planted() => true,

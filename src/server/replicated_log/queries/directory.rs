@@ -3,20 +3,25 @@
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
 
-use super::{Core, Engine, Handled, LogEngine, Reader, Request};
-use crate::domain::content::RoomList;
-use crate::domain::content::membership::Listing;
-use crate::domain::request_checks::parse;
+use super::{Core, Engine, Handled, Incoming, LogEngine, Reader};
 use crate::domain::spelling::{folded, spellings};
+use crate::protocol::Event;
+use crate::protocol::content::RoomList;
+use crate::protocol::content::membership::Listing;
 use crate::server::chat_state::Overview;
 use crate::server::core::status::{ROOMS_TOLD, first_page};
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
 
-pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, user, msg, step } = request;
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    Listing { query, after }: Listing,
+) -> Handled {
+    let Incoming { conn, session, user, step, .. } = request;
     must_have_account(&engine.storage, request)?;
-    let (storage, Listing { query, after }) = (&engine.storage, parse(msg)?);
+    let storage = &engine.storage;
     let matches = matcher(&query);
     let names = first_rooms(engine, core, &after, ROOMS_TOLD + 1, |room_id| {
         let about = storage.rooms.about(room_id);
@@ -30,7 +35,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     let next = rooms.last().filter(|_| has_more).map(|room| room.room_id.clone());
     let looked_at = if query.is_empty() { rooms.len() } else { core.managed_rooms.len() };
     core.charge_told(conn, looked_at, step);
-    request.reply(core, &RoomList { rooms, next });
+    request.reply(core, Event::Directory(RoomList { rooms, next }));
     Ok(())
 }
 

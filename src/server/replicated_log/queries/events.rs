@@ -11,77 +11,78 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::UNPACK_WORK;
-use super::{Core, Handled, LogEngine, Request, not_ready};
-use crate::domain::content::bots::{
+use super::{Core, Handled, Incoming, LogEngine, not_ready};
+use crate::domain::Index;
+use crate::domain::ids::partners;
+use crate::network::ConnId;
+use crate::protocol::content::bots::{
     Deliverer, DeliveryStatus, EventPage, EventsRequest, Located, Moment,
 };
-use crate::domain::ids::partners;
-use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Index, RequestError};
-use crate::network::ConnId;
+use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::marks::FOLLOWED_MAX;
 use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
 use crate::server::chat_state::{Overview, ReplicatedStorage};
 use crate::server::core::presence::Presence;
 use crate::server::planted::ChatFault;
-use crate::server::replicated_log::commands::{Handler, PLAIN, must_have_account};
+use crate::server::replicated_log::commands::must_have_account;
 
-pub(in crate::server::replicated_log) const HANDLER: Handler = Handler {
-    request: |engine, core, request| {
-        let Request { conn, session, user, msg, step } = request;
-        must_have_account(&engine.storage, request)?;
-        let asked: EventsRequest = parse(msg)?;
-        if asked.rooms.as_ref().is_some_and(|rooms| rooms.len() > FOLLOWED_MAX) {
-            return Err(invalid(msg, &format!("list at most {FOLLOWED_MAX} rooms")).into());
-        }
-        if engine.log.leader().is_none() && !engine.log.reads_alone() {
-            // The bot should go on at another server, and not wait here for events that cannot come.
-            return Err(not_ready(&msg.message_id, "this server has no leader"));
-        }
-        let may_read = |room_id: &str| engine.readable_after(core, session, room_id) < Index::MAX;
-        let page = page_of(&engine.storage, request, &asked, may_read);
-        let mut page = page.map_err(|_| engine.blocks.wait(request))?;
-        if let Some(after) = asked.after.filter(|_| asked.joins) {
-            Overview(&engine.storage).add_joins(user, after, &mut page);
-        }
-        page.delivery = delivery_of(&engine.storage, &core.presence, request);
-        if asked.rooms.is_none() && !page.has_more {
-            engine.listeners.event_readers.0.insert(conn, user.into());
-        }
-        let answer = request.answer(core, &page).to_frame();
-        step.cm.send_to_conn(conn, &answer);
-        core.charge_told(conn, page.rooms.len() + page.events.len(), step);
-        core.charge_bytes(conn, answer.len(), step);
-        core.charge(conn, if page.events.is_empty() { 0 } else { UNPACK_WORK }, step);
-        Ok(())
-    },
-    ..PLAIN
-};
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: EventsRequest,
+) -> Handled {
+    let Incoming { conn, session, user, step, .. } = request;
+    must_have_account(&engine.storage, request)?;
+
+    if asked.rooms.as_ref().is_some_and(|rooms| rooms.len() > FOLLOWED_MAX) {
+        return Err(Refusal::invalid(format!("list at most {FOLLOWED_MAX} rooms")));
+    }
+    if engine.log.leader().is_none() && !engine.log.reads_alone() {
+        // The bot should go on at another server, and not wait here for events that cannot come.
+        return Err(not_ready("this server has no leader"));
+    }
+    let may_read = |room_id: &str| engine.readable_after(core, session, room_id) < Index::MAX;
+    let page = page_of(&engine.storage, request, &asked, may_read);
+    let mut page = page.map_err(|_| engine.blocks.wait(request))?;
+    if let Some(after) = asked.after.filter(|_| asked.joins) {
+        Overview(&engine.storage).add_joins(user, after, &mut page);
+    }
+    page.delivery = delivery_of(&engine.storage, &core.presence, request);
+    if asked.rooms.is_none() && !page.has_more {
+        engine.listeners.event_readers.0.insert(conn, user.into());
+    }
+    core.charge_told(conn, page.rooms.len() + page.events.len(), step);
+    core.charge(conn, if page.events.is_empty() { 0 } else { UNPACK_WORK }, step);
+    let bytes = request.reply(core, Event::Events(page));
+    core.charge_bytes(conn, bytes, step);
+    Ok(())
+}
 
 /// RESOLVE with a moment.
 pub(super) fn locate(
     engine: &mut LogEngine,
     core: &mut Core,
-    request: Request,
+    request: Incoming,
     moment: Moment,
 ) -> Handled {
-    let Request { conn, session, msg, step, .. } = request;
+    let Incoming { conn, session, msg, step, .. } = request;
     let room_id = &msg.room_id;
     let after = engine.readable_after(core, session, room_id);
     let found = (after < Index::MAX).then(|| engine.storage.messages.index_at(room_id, moment));
     let found = found.transpose().map_err(|_| engine.blocks.wait(request))?.flatten();
     core.charge(conn, UNPACK_WORK, step);
-    let (message_id, target) = (msg.message_id.clone(), moment.0.to_string());
+
     let index = found.filter(|index| *index > after);
-    let index = index.ok_or(RequestError::NotFound { message_id, target })?;
-    request.reply(core, &Located { index });
+    let index = index.ok_or_else(|| Refusal::not_found(moment.0))?;
+    request.reply(core, Event::Located(Located { index }));
     Ok(())
 }
 
 /// The page for `asked`. `may_read` says whether the session may read a room now.
 fn page_of(
     storage: &ReplicatedStorage,
-    Request { session, user, .. }: Request,
+    Incoming { session, user, .. }: Incoming,
     asked: &EventsRequest,
     may_read: impl Fn(&str) -> bool,
 ) -> Read<EventPage> {
@@ -106,7 +107,7 @@ fn page_of(
 fn delivery_of(
     storage: &ReplicatedStorage,
     presence: &Presence,
-    Request { session, user, .. }: Request,
+    Incoming { session, user, .. }: Incoming,
 ) -> Option<DeliveryStatus> {
     let delivery = storage.account(user)?.delivery.as_ref()?;
     let by = match presence.get(&delivery.session) {

@@ -8,7 +8,8 @@ use std::mem;
 use super::private::{PRIVATE, replay_of, rooms_to_replay};
 use super::replay::{Entries, OrderedReplay};
 use super::{Core, LogEngine};
-use crate::domain::{Index, Kind, Message};
+use crate::domain::Index;
+use crate::protocol::{Event, Message, OptIn};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::{Effect, ReplicatedStorage};
 use crate::server::core::connections::WAIT_MAX;
@@ -99,7 +100,7 @@ impl Feeds {
                 continue;
             }
             let rooms = rooms_to_replay(storage, &session, &room_id, replay.read);
-            let has_updates = notices::accepts(core, conn, Kind::Update);
+            let has_updates = notices::accepts(core, conn, OptIn::Update);
             replay.has_all_changes = core.is_receiver(conn, |receiver| receiver.wants_all_changes);
             let mut rest = Entries::new(storage, rooms, &replay, has_updates);
             // Each step looks at all conversations again, even if the client reads a single message at a time.
@@ -210,7 +211,7 @@ impl LogEngine {
             .clients
             .values()
             .map(|it| it.conn)
-            .filter(|it| notices::accepts(core, *it, Kind::Presence));
+            .filter(|it| notices::accepts(core, *it, OptIn::Presence));
         refuse_all(core, in_order.collect::<Vec<_>>(), "this server has skipped entries", step);
         // A running replay may be far behind `shown`.
         let loses = |((session, room_id), replay): &(&ReplayKey, &OrderedReplay)| {
@@ -237,8 +238,8 @@ impl LogEngine {
             refuse_all(core, core.conns_of(core.clients.keys()), DROPPED, step);
         }
         self.feeds.ack_replaced(&self.storage, &mut self.forwards);
-        for kind in [Kind::Rooms, Kind::People, Kind::Home] {
-            notices::ask_all_again(core, kind, step);
+        for changed in [Event::RoomsChanged, Event::PeopleChanged(None), Event::HomeChanged] {
+            notices::ask_all_again(core, changed, step);
         }
     }
 }

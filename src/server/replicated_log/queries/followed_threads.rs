@@ -6,14 +6,15 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use super::history::{PAGE_BYTES, UNPACK_WORK};
-use super::{Core, Handled, LogEngine, Request};
-use crate::domain::content::HistoryPage;
-use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Index, Kind};
+use super::{Core, Handled, Incoming, LogEngine};
+use crate::domain::Index;
+use crate::protocol::Event;
+use crate::protocol::content::HistoryPage;
+use crate::protocol::stamped_chat::as_shown;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::Read;
 use crate::server::replicated_log::commands::must_have_account;
-use crate::server::replicated_log::notices::send_messages;
+use crate::server::replicated_log::notices::{places_of, send_messages};
 
 /// The most threads of an answer. Each may be in a block of its own.
 const THREADS_MAX: usize = 20;
@@ -21,15 +22,14 @@ const THREADS_MAX: usize = 20;
 const BLOCKS: usize = 4;
 
 /// The sender of `request` is in its room. Like INBOX, this waits for no read index.
-pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, user, msg, step } = request;
+pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Incoming) -> Handled {
+    let Incoming { conn, session, user, msg, step } = request;
     must_have_account(&engine.storage, request)?;
     let after = engine.readable_after(core, session, &msg.room_id);
     let sent = roots(&engine.storage, user, &msg.room_id, after).and_then(|page| {
-        let answer = request.answer(core, &page).in_room(&msg.room_id).to_frame();
-        let shown = page.messages.iter().filter_map(|it| Some((&*it.room_id, it.seq?)));
-        send_messages(engine, core, request, &answer, shown)?;
-        Ok((page.messages.len(), answer.len()))
+        let shown = places_of(&page.messages);
+        let answer = request.answer(core, Event::Thread(page)).in_room(&msg.room_id);
+        Ok((shown.len(), send_messages(engine, core, request, answer, &shown)?))
     });
     let (count, bytes) = sent.map_err(|_| engine.blocks.wait(request))?;
     core.charge(conn, (BLOCKS + count) as u64 * UNPACK_WORK, step);
@@ -59,7 +59,7 @@ fn roots(storage: &ReplicatedStorage, user: &str, room: &str, after: Index) -> R
             break;
         }
         if let Some(said) = storage.messages.message(room, root)?
-            && said.kind() == Kind::Chat
+            && said.is_chat()
         {
             bytes += said.content.text().len();
             page.messages.push(as_shown(&said));

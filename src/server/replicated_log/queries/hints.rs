@@ -7,12 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use super::{Core, Handled, LogEngine, Request};
-use crate::domain::content::home::Card;
-use crate::domain::content::membership::{Hints, Watched};
-use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Kind, Message};
+use super::{Core, Handled, Incoming, LogEngine};
 use crate::network::ConnId;
+use crate::protocol::content::home::Card;
+use crate::protocol::content::membership::{Hints, Watched};
+use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::core::presence::GRACE;
 use crate::server::planted::ChatFault;
@@ -126,20 +125,25 @@ impl Watching {
             }
             let mut hints = Hints::default();
             names.iter().for_each(|name| watcher.add(&mut hints, name, &self.by_name[name].0));
-            let notice = Message::of(Kind::Presence, core.server_id.as_str()).with_content(&hints);
+            let notice = core.event(Event::Presence(hints));
             step.cm.send_deferred(&[conn], &notice.to_frame());
         }
     }
 }
 
-pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, user, msg, step, .. } = request;
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    Watched { names }: Watched,
+) -> Handled {
+    let Incoming { conn, user, step, .. } = request;
     let step = &engine.clocks.corrected(step);
     let (storage, watching) = (&engine.storage, &mut engine.listeners.watching);
     must_have_account(storage, request)?;
-    let Watched { names } = parse(msg)?;
+
     if names.len() > WATCHED_MAX {
-        return Err(invalid(msg, &format!("ask for at most {WATCHED_MAX} names")).into());
+        return Err(Refusal::invalid(format!("ask for at most {WATCHED_MAX} names")));
     }
     core.charge_told(conn, names.len(), step);
     watching.forget(conn);
@@ -159,7 +163,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     watching.by_conn.insert(conn, watcher);
     // The order must not tell which names exist.
     hints.offline.sort_unstable();
-    request.reply(core, &hints);
+    request.reply(core, Event::Presence(hints));
     Ok(())
 }
 

@@ -1,13 +1,12 @@
 //! HISTORY: a page of a room's messages, since a time or between two indexes. A request for one message needs no JOIN_ROOM.
 
-use super::{Core, Handled, LogEngine, Request};
+use super::{Core, Handled, Incoming, LogEngine};
 use crate::domain::Index;
-use crate::domain::content::{HistoryPage, HistoryRequest};
 use crate::domain::ids::{Name, partners};
-use crate::domain::request_checks::parse;
-use crate::domain::stamped_chat::as_shown;
+use crate::protocol::content::{HistoryPage, HistoryRequest};
+use crate::protocol::stamped_chat::as_shown;
+use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::core::Blocked;
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::notices::send_messages;
 
@@ -21,9 +20,14 @@ pub(crate) const UNPACK_WORK: u64 = 100;
 const PAGE_ENTRY_BYTES: usize = 200;
 
 /// Waits like JOIN_ROOM, for the same reason.
-pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, user, msg, step } = request;
-    let asked = parse::<HistoryRequest>(msg);
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: HistoryRequest,
+) -> Handled {
+    let Incoming { conn, session, user, msg, step } = request;
+
     // The page draws a link to a message with the right that a search needs. An admin must join the private room of others first, so
     // that a link alone causes no audited visit.
     let may_quote = |index| {
@@ -34,13 +38,13 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     // A member that is still sent the room's history is not in the list yet. This says nothing about conversations.
     let is_known = || {
         engine.feeds.is_replaying(session, &msg.room_id)
-            || asked.as_ref().ok().and_then(single_index).is_some_and(may_quote)
+            || single_index(&asked).is_some_and(may_quote)
             || ChatFault::OpenHistory.is_planted()
     };
     if !(Name::is_valid(&msg.room_id) && is_known()) {
         engine.must_be_in(core, request)?;
     }
-    let asked = asked?;
+
     engine.must_be_current(session, msg)?;
     let (mut page, mut bytes, mut indexes) = (HistoryPage::default(), 0, Vec::new());
     let (before, mut read) = (asked.before.unwrap_or(Index::MAX), 0);
@@ -68,9 +72,9 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     paged.map_err(|_| engine.wait_as_current(request))?;
     let start = engine.storage.messages.history_start([&msg.room_id], since);
     page.starts = start.filter(|start| asked.after.is_none() && start.until >= asked.since);
-    let answer = request.answer(core, &page).in_room(&msg.room_id).to_frame();
-    let all = indexes.iter().map(|seq| (&*msg.room_id, *seq));
-    send_messages(engine, core, request, &answer, all)
+    let answer = request.answer(core, Event::History(page)).in_room(&msg.room_id);
+    let all: Vec<_> = indexes.iter().map(|seq| (msg.room_id.clone(), *seq)).collect();
+    send_messages(engine, core, request, answer, &all)
         .map_err(|_| engine.wait_as_current(request))?;
     core.charge_bytes(conn, bytes.max(read).saturating_sub(PAGE_BYTES), step);
     // Reading deleted messages costs work as well, and so does decompressing old ones.
@@ -81,7 +85,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
 
 impl LogEngine {
     /// Makes `request` wait for a block. It needs no second read index then.
-    pub(crate) fn wait_as_current(&mut self, request: Request) -> Blocked {
+    pub(crate) fn wait_as_current(&mut self, request: Incoming) -> Refusal {
         self.reads
             .waiting
             .insert((request.session.into(), request.msg.room_id.clone()), (0, Some(0)));

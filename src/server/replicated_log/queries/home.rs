@@ -1,28 +1,33 @@
 //! HOME and MARKED: what an account has made its own, and the pinned or saved messages. Like ROOMS, they wait for no read index.
 
 use super::history::{PAGE_BYTES, UNPACK_WORK};
-use super::{Core, Handled, LogEngine, Request};
+use super::{Core, Handled, Incoming, LogEngine};
 use crate::domain::Index;
-use crate::domain::content::home::{Card, HomeAnswer, HomeRequest};
-use crate::domain::content::{HistoryPage, InboxRequest, Role};
 use crate::domain::emoji::LOGO;
-use crate::domain::request_checks::parse;
-use crate::domain::stamped_chat::as_shown;
+use crate::protocol::Event;
+use crate::protocol::content::home::{Card, HomeAnswer, HomeRequest};
+use crate::protocol::content::{HistoryPage, InboxRequest, Role};
+use crate::protocol::stamped_chat::as_shown;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::Read;
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
 use crate::server::replicated_log::login::validity::token_time_ms;
-use crate::server::replicated_log::notices::send_messages;
+use crate::server::replicated_log::notices::{places_of, send_messages};
 
 /// The most messages of a page. Each may be in a block of its own.
 const PAGE_MESSAGES: usize = 20;
 
 /// A guest without an account is told only the name, the language, the logo and the emoji of the team.
-pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, user, msg, step } = request;
-    let (HomeRequest { thread, link, emoji }, storage) = (parse(msg)?, &engine.storage);
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    HomeRequest { thread, link, emoji }: HomeRequest,
+) -> Handled {
+    let Incoming { conn, session, user, msg, step } = request;
+    let storage = &engine.storage;
     let mut home = HomeAnswer { team: storage.people.team_name().into(), ..HomeAnswer::default() };
     home.team_language = storage.people.team_language().into();
     home.logo = storage.files.logo_path();
@@ -78,13 +83,18 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         .map_err(|_| engine.blocks.wait(request))?;
     core.charge(conn, link.map_or(0, |_| 8 * UNPACK_WORK), step);
     core.charge_told(conn, home.saved.len() + home.emoji.len(), step);
-    request.reply(core, &home);
+    request.reply(core, Event::Home(home.into()));
     Ok(())
 }
 
-pub(crate) fn marked(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, user, msg, step } = request;
-    let (InboxRequest { before }, storage) = (parse(msg)?, &engine.storage);
+pub(crate) fn marked(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    InboxRequest { before }: InboxRequest,
+) -> Handled {
+    let Incoming { conn, session, user, msg, step } = request;
+    let storage = &engine.storage;
     let mut all: Vec<(&str, Index)> = if msg.room_id.is_empty() {
         must_have_account(storage, request)?;
         storage.marks.saved(user).collect()
@@ -101,10 +111,9 @@ pub(crate) fn marked(engine: &mut LogEngine, core: &mut Core, request: Request) 
                 || ChatFault::OpenPins.is_planted())
     });
     let sent = last_page(storage, all).and_then(|page| {
-        let answer = request.answer(core, &page).in_room(&msg.room_id).to_frame();
-        let shown = page.messages.iter().filter_map(|it| Some((&*it.room_id, it.seq?)));
-        send_messages(engine, core, request, &answer, shown)?;
-        Ok((page.messages.len(), answer.len()))
+        let shown = places_of(&page.messages);
+        let answer = request.answer(core, Event::Marked(page)).in_room(&msg.room_id);
+        Ok((shown.len(), send_messages(engine, core, request, answer, &shown)?))
     });
     let (count, bytes) = sent.map_err(|_| engine.blocks.wait(request))?;
     core.charge(conn, (1 + count as u64) * UNPACK_WORK, step);

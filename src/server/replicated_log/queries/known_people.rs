@@ -7,13 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use serde_json::json;
-
-use super::{Core, Request};
-use crate::domain::content::Role;
+use super::{Core, Incoming};
 use crate::domain::ids::Name;
-use crate::domain::{Kind, Message};
 use crate::network::ConnId;
+use crate::protocol::content::Role;
+use crate::protocol::{ChangedPeople, Event};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::replicated_log::notices;
 use crate::server::step::Step;
@@ -38,7 +36,7 @@ impl KnownPeople {
     pub(super) fn learn<'a>(
         &mut self,
         (storage, core): (&ReplicatedStorage, &Core),
-        Request { conn, session, user, .. }: Request,
+        Incoming { conn, session, user, .. }: Incoming,
         names: impl Iterator<Item = &'a String>,
     ) {
         if !core.is_receiver(conn, |receiver| receiver.wants_changed_people) {
@@ -96,11 +94,10 @@ impl KnownPeople {
             }
         }
         for (conn, names) in news {
-            let mut notice = Message::of(Kind::People, core.server_id.as_str());
-            if names.len() <= NAMED_MAX && names.values().all(|may_know| *may_know) {
-                notice =
-                    notice.with_content(&json!({ "changed": names.keys().collect::<Vec<_>>() }));
-            }
+            let is_named = names.len() <= NAMED_MAX && names.values().all(|may_know| *may_know);
+            let changed =
+                is_named.then(|| ChangedPeople { changed: names.into_keys().cloned().collect() });
+            let notice = core.event(Event::PeopleChanged(changed));
             notices::send(core, [conn], &notice, step);
         }
     }

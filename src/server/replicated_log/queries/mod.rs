@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use super::LogEngine;
-use crate::domain::content::{RoomStatus, UserStatus, UsersRequest};
-use crate::domain::request_checks::parse;
-use crate::domain::{Index, Message, RequestError};
+use crate::domain::Index;
+use crate::protocol::content::{RoomStatus, UserStatus, UsersRequest};
+use crate::protocol::{Message, Refusal, Wait};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::LogReplica;
-use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
+use crate::server::core::{Core, Handled, Incoming, not_ready};
 use crate::server::engine::{Engine, Reader};
 
 pub(super) mod account_rooms;
@@ -55,21 +55,26 @@ impl Reads {
 }
 
 /// HEARTBEAT with `latest`: waits until this server has applied all earlier requests, of all clients.
-pub(super) fn latest(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { session, msg, .. } = request;
+pub(super) fn latest(engine: &mut LogEngine, core: &mut Core, request: Incoming) -> Handled {
+    let Incoming { session, msg, .. } = request;
     // Its requests may have changed what others see of it. Others may have left in the entries that were applied last.
     if engine.forwards.waiting_of(session).0 > 0 || core.agenda.count_departures() > 0 {
-        return Err(not_ready(&msg.message_id, "earlier requests are not committed yet"));
+        return Err(not_ready("earlier requests are not committed yet"));
     }
     engine.must_be_current(session, msg)
 }
 
 /// USERS: who is connected, in which rooms that the client may know of, and who is away.
-pub(super) fn users(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { session, msg, .. } = request;
-    if parse::<UsersRequest>(msg)?.profile.is_some() {
+pub(crate) fn users(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: UsersRequest,
+) -> Handled {
+    let Incoming { session, .. } = request;
+    if asked.profile.is_some() {
         // It becomes an entry.
-        engine.may_queue(session, &msg.message_id)?;
+        engine.may_queue(session)?;
     }
     let complete = |core: &Core, user: &mut UserStatus| {
         user.rooms.retain(|room_id| engine.may_know(core, Reader::Session(session), room_id));
@@ -78,25 +83,27 @@ pub(super) fn users(engine: &mut LogEngine, core: &mut Core, request: Request) -
     };
     core.answer_users(
         request,
+        asked,
         |other| engine.storage.rights().may_see_online(request.user, other),
         complete,
-    )
+    );
+    Ok(())
 }
 
 impl LogEngine {
     /// Waits until this server has applied the entry `seen`, which the sender of `msg` has got from another server.
-    pub(crate) fn must_have_applied(&self, seen: Index, msg: &Message) -> Handled {
+    pub(crate) fn must_have_applied(&self, seen: Index) -> Handled {
         let applied = self.storage.applied();
         if seen <= applied {
             return Ok(());
         }
-        let (message_id, missing) = (msg.message_id.clone(), format!("{} to {seen}", applied + 1));
-        Err(Blocked::Wait(RequestError::Behind { message_id, missing }))
+        let missing = format!("{} to {seen}", applied + 1);
+        Err(Refusal::behind(missing).after(Wait::Change))
     }
 
     /// Waits until this server has applied everything that was committed when `msg` arrived, so that its answer is
     /// linearizable.
-    pub(crate) fn must_be_current(&mut self, session: &str, msg: &Message) -> Handled {
+    pub(crate) fn must_be_current<C>(&mut self, session: &str, msg: &Message<C>) -> Handled {
         let key = (session.to_string(), msg.room_id.clone());
         if self.log.leader().is_some() || self.log.reads_alone() {
             match self.reads.waiting.get(&key) {
@@ -112,7 +119,7 @@ impl LogEngine {
                 }
             }
         }
-        Err(not_ready(&msg.message_id, "this server does not know the latest entries yet"))
+        Err(not_ready("this server does not know the latest entries yet"))
     }
 }
 

@@ -1,16 +1,17 @@
 //! RESOLVE: what names mean to a client or an operator. A room or a person of which the client may not know is not found.
 
-use serde::Deserialize;
-
-use super::{Core, Engine, Handled, LogEngine, Reader, Request};
-use crate::domain::content::Role;
-use crate::domain::content::bots::Moment;
-use crate::domain::content::resolve::{ID_MARK, Meaning, Prefer, Resolve, Resolved, Sought};
+use super::{Core, Engine, Handled, Incoming, LogEngine, Reader};
 use crate::domain::ids::{Name, partners};
-use crate::domain::refusal_text::text;
-use crate::domain::request_checks::{invalid, parse};
+use crate::domain::input::name::ID_MARK;
+use crate::domain::sentence::text;
 use crate::domain::shown_names::key_of;
-use crate::domain::{RefusedRequest, RequestError};
+use crate::protocol::content::Role;
+use crate::protocol::content::bots::MomentRequest;
+use crate::protocol::content::reach::ReachRequest;
+use crate::protocol::content::resolve::{
+    Meaning, Prefer, Resolve, ResolveRequest, Resolved, Sought,
+};
+use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::Denial;
 use crate::server::replicated_log::is_used;
 
@@ -21,59 +22,28 @@ const FOUND_MAX: usize = 20;
 /// Comparing this many titles is as much work as one item of an answer.
 const TITLES_PER_ITEM: usize = 32;
 
-/// The content of a RESOLVE request. It has no tag: its fields say what it asks.
-#[derive(Deserialize)]
-#[serde(try_from = "ResolveFields")]
-enum ResolveRequest {
-    Mentions(String),
-    Moment(Moment),
-    MessagesOf(Name),
-    Names(Resolve),
-}
-
-#[derive(Deserialize)]
-struct ResolveFields {
-    mentions_in: Option<String>,
-    moment: Option<Moment>,
-    messages_of: Option<Name>,
-    of: Option<Sought>,
-    names: Option<Vec<String>>,
-    #[serde(default)]
-    prefer: Prefer,
-}
-
-impl TryFrom<ResolveFields> for ResolveRequest {
-    type Error = &'static str;
-
-    fn try_from(fields: ResolveFields) -> Result<Self, Self::Error> {
-        match fields {
-            ResolveFields { mentions_in: Some(text), .. } => Ok(Self::Mentions(text)),
-            ResolveFields { moment: Some(moment), .. } => Ok(Self::Moment(moment)),
-            ResolveFields { of: Some(of), names: Some(names), prefer, .. } => {
-                Ok(Self::Names(Resolve { of, names, prefer }))
-            }
-            ResolveFields { messages_of: Some(user), .. } => Ok(Self::MessagesOf(user)),
-            ResolveFields { of: None, .. } => Err("missing field `of`"),
-            ResolveFields { names: None, .. } => Err("missing field `names`"),
-        }
-    }
-}
-
-pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, msg, .. } = request;
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: ResolveRequest,
+) -> Handled {
+    let Incoming { conn, session, msg, .. } = request;
     core.author_of(request)?;
-    let Resolve { of, names, prefer } = match parse(msg)? {
-        ResolveRequest::Mentions(text) => {
-            return super::reach::request(engine, core, request, &text);
+    let Resolve { of, names, prefer } = match asked {
+        ResolveRequest::Mentions(ReachRequest { mentions_in }) => {
+            return super::reach::request(engine, core, request, &mentions_in);
         }
-        ResolveRequest::Moment(moment) => {
+        ResolveRequest::Moment(MomentRequest { moment }) => {
             return super::events::locate(engine, core, request, moment);
         }
-        ResolveRequest::MessagesOf(user) => return count_messages(engine, core, request, &user),
+        ResolveRequest::MessagesOf { messages_of: user } => {
+            return count_messages(engine, core, request, &user);
+        }
         ResolveRequest::Names(asked) => asked,
     };
     if names.len() > NAMES_MAX {
-        return Err(invalid(msg, &format!("ask for at most {NAMES_MAX} names")).into());
+        return Err(Refusal::invalid(format!("ask for at most {NAMES_MAX} names")));
     }
     if session.is_empty() {
         // An operator's command changes what it finds.
@@ -93,18 +63,21 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         only.messages = engine.storage.messages.count_sent_by(user, |_| true);
     }
     charge(engine, core, request, of, names.len());
-    request.reply(core, &Resolved { found });
+    request.reply(core, Event::Resolved(Resolved { found }));
     Ok(())
 }
 
 /// Answers an admin with the number of messages of `user` in rooms. An admin learns nothing about conversations.
-fn count_messages(engine: &LogEngine, core: &mut Core, request: Request, user: &str) -> Handled {
+fn count_messages(engine: &LogEngine, core: &mut Core, request: Incoming, user: &str) -> Handled {
     let (storage, session) = (&engine.storage, request.session);
     storage.people.must_be(Role::Admin, session).map_err(|denial| denial.of(request.msg))?;
     let is_readable_room = |id: &str| partners(id).is_none() && storage.may_read(session, id);
     let messages = storage.messages.count_sent_by(user, is_readable_room);
     charge(engine, core, request, Sought::Room, 1);
-    request.reply(core, &Resolved { found: vec![Meaning { messages, ..Meaning::default() }] });
+    request.reply(
+        core,
+        Event::Resolved(Resolved { found: vec![Meaning { messages, ..Meaning::default() }] }),
+    );
     Ok(())
 }
 
@@ -112,7 +85,7 @@ fn count_messages(engine: &LogEngine, core: &mut Core, request: Request, user: &
 pub(crate) fn charge(
     engine: &LogEngine,
     core: &mut Core,
-    request: Request,
+    request: Incoming,
     of: Sought,
     count: usize,
 ) {
@@ -124,7 +97,7 @@ pub(crate) fn charge(
 pub(crate) fn meaning(
     engine: &LogEngine,
     core: &Core,
-    Request { session, user, .. }: Request,
+    Incoming { session, user, .. }: Incoming,
     (of, name): (Sought, &str),
     prefer: Prefer,
 ) -> Meaning {
@@ -184,9 +157,9 @@ fn group_at(engine: &LogEngine, user: &str, text: &str) -> Option<String> {
 pub(crate) fn must_be_no_title(
     engine: &LogEngine,
     core: &Core,
-    Request { session, msg, .. }: Request,
+    Incoming { session, msg, .. }: Incoming,
     room_id: &str,
-) -> Result<(), RefusedRequest> {
+) -> Result<(), Refusal> {
     if exists(engine, core, room_id) {
         return Ok(());
     }
@@ -197,8 +170,7 @@ pub(crate) fn must_be_no_title(
                 "this is or was the title of the room {room_id}; use that name here",
                 room_id = id
             );
-            let message_id = msg.message_id.clone();
-            Err(text.refusal(|reason| RequestError::NotAllowed { message_id, reason }))
+            Err(Refusal::not_allowed(text))
         }
         Some(_) => Err(Denial::NO_READER.of(msg)),
     }

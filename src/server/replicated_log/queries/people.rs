@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::directory::matcher;
-use super::{Core, Engine, Handled, LogEngine, Reader, Request};
-use crate::domain::content::membership::Listing;
-use crate::domain::content::{People, PeopleRequest, Person, Role};
-use crate::domain::request_checks::{invalid, parse};
+use super::{Core, Engine, Handled, Incoming, LogEngine, Reader};
+use crate::protocol::content::membership::Listing;
+use crate::protocol::content::{People, PeopleRequest, Person, Role};
+use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::{Account, Denial, ReplicatedStorage};
 use crate::server::core::status::first_page;
 use crate::server::replicated_log::commands::must_have_account;
@@ -18,12 +18,17 @@ pub(crate) const PAGE_MEMBERS: usize = 50;
 /// Among how many sessions of a room ROSTER looks for users who are no members.
 const SESSIONS_SEARCHED: usize = 200;
 
-pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: PeopleRequest,
+) -> Handled {
     let (storage, msg) = (&engine.storage, request.msg);
-    let asked: PeopleRequest = parse(msg)?;
+
     let page = match &asked.names {
         Some(names) if names.len() > PAGE_PEOPLE => {
-            return Err(invalid(msg, &format!("ask for at most {PAGE_PEOPLE} names")).into());
+            return Err(Refusal::invalid(format!("ask for at most {PAGE_PEOPLE} names")));
         }
         Some(names) => page_of(engine, core, request, with_accounts(storage, names), PAGE_PEOPLE),
         None if is_colleague(storage, request) => {
@@ -31,20 +36,25 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
                 storage.accounts_after(asked.after.as_deref().unwrap_or_default(), usize::MAX);
             page_of(engine, core, request, all, PAGE_PEOPLE)
         }
-        None => return Err(Denial::needs(Role::Member).of(msg).into()),
+        None => return Err(Denial::needs(Role::Member).of(msg)),
     };
     let names = asked.names.iter().flatten().chain(page.people.iter().map(|person| &person.name));
     engine.listeners.known_people.learn((&engine.storage, core), request, names);
     core.charge_told(request.conn, page.people.len(), request.step);
-    request.reply(core, &page);
+    request.reply(core, Event::People(page));
     Ok(())
 }
 
-pub(crate) fn roster(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, user, msg, step } = request;
+pub(crate) fn roster(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    Listing { query, after }: Listing,
+) -> Handled {
+    let Incoming { conn, session, user, msg, step } = request;
     let (storage, room_id) = (&engine.storage, &msg.room_id);
     must_have_account(storage, request)?;
-    let Listing { query, after } = parse(msg)?;
+
     let (matches, mut looked_at) = (matcher(&query), 0);
     let is_wanted = |(name, account): &(&String, &Account)| {
         looked_at += 1;
@@ -74,18 +84,17 @@ pub(crate) fn roster(engine: &mut LogEngine, core: &mut Core, request: Request) 
         } else {
             Denial::NO_READER
         }
-        .of(msg)
-        .into());
+        .of(msg));
     };
     let names = page.people.iter().map(|person| &person.name);
     engine.listeners.known_people.learn((&engine.storage, core), request, names);
     core.charge_told(conn, looked_at, step);
-    request.send(&request.answer(core, &page).in_room(room_id));
+    request.send(request.answer(core, Event::Roster(page)).in_room(room_id));
     Ok(())
 }
 
 /// Whether the sender has at least the role `member`.
-fn is_colleague(storage: &ReplicatedStorage, Request { session, user, .. }: Request) -> bool {
+fn is_colleague(storage: &ReplicatedStorage, Incoming { session, user, .. }: Incoming) -> bool {
     storage.is_logged_in(session, user)
         && storage.account(user).is_some_and(|own| own.role >= Role::Member)
 }
@@ -101,7 +110,7 @@ fn with_accounts<'a>(
 fn page_of<'a>(
     engine: &LogEngine,
     core: &Core,
-    request: Request,
+    request: Incoming,
     accounts: impl Iterator<Item = (&'a String, &'a Account)>,
     most: usize,
 ) -> People {

@@ -17,11 +17,12 @@ use std::iter;
 
 use super::feeds::Feeds;
 use super::replay::OrderedReplay;
-use super::{LogEngine, Request};
-use crate::domain::content::HistoryStart;
+use super::{Incoming, LogEngine};
+use crate::domain::Index;
 use crate::domain::ids::{partner, partners};
-use crate::domain::{Index, RefusedRequest};
 use crate::network::ConnId;
+use crate::protocol::Refusal;
+use crate::protocol::content::HistoryStart;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::{Denial, ReplicatedStorage};
 use crate::server::core::Core;
@@ -80,8 +81,8 @@ impl LogEngine {
     }
 
     /// Refuses `request` unless its client is in the room and may read it, may visit it, or has a part in the conversation.
-    pub(crate) fn must_be_in(&self, core: &Core, request: Request) -> Result<(), RefusedRequest> {
-        let Request { session, user, msg, .. } = request;
+    pub(crate) fn must_be_in(&self, core: &Core, request: Incoming) -> Result<(), Refusal> {
+        let Incoming { session, user, msg, .. } = request;
         if partner(&msg.room_id, user).is_some() && self.storage.has_name(session, user)
             || self.may_visit(core, session, &msg.room_id)
         {

@@ -1,23 +1,26 @@
 //! QUOTATION: the reference with which to quote a message, and what a reader may see of a quoted message.
 
 use super::history::UNPACK_WORK;
-use super::{Core, Handled, LogEngine, Request};
+use super::{Core, Handled, Incoming, LogEngine};
 use crate::domain::Index;
-use crate::domain::content::quotation::{Quotation, QuotationRequest, Quoted};
-use crate::domain::request_checks::{invalid, parse};
+use crate::protocol::content::quotation::{Quotation, QuotationRequest, Quoted};
+use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::quotations::Quotations;
 use crate::server::chat_state::store::Read;
 use crate::server::planted::ChatFault;
 
-pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, msg, step, .. } = request;
-    let asked: QuotationRequest = parse(msg)?;
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: QuotationRequest,
+) -> Handled {
+    let Incoming { conn, session, msg, step, .. } = request;
+
     if asked.message.iter().chain(&asked.quoted_by).count() + asked.reference.iter().len() != 1 {
-        return Err(invalid(
-            msg,
+        return Err(Refusal::invalid(
             "give exactly one of the fields message, quoted_by and reference",
-        )
-        .into());
+        ));
     }
     engine.must_be_current(session, msg)?;
     let mut quotation =
@@ -29,9 +32,8 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
             || Quotations(storage).has_outsiders(&reference.room_id, &target);
         core.charge_told(conn, storage.rights().members(&target).len(), step);
     }
-    let answer = request.answer(core, &quotation).to_frame();
-    step.cm.send_to_conn(conn, &answer);
-    core.charge_bytes(conn, answer.len(), step);
+    let bytes = request.reply(core, Event::Quotation(quotation));
+    core.charge_bytes(conn, bytes, step);
     core.charge(conn, 8 * UNPACK_WORK, step);
     Ok(())
 }
@@ -39,7 +41,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
 fn resolve(
     engine: &LogEngine,
     core: &Core,
-    Request { session, user, msg, .. }: Request,
+    Incoming { session, user, msg, .. }: Incoming,
     asked: &QuotationRequest,
 ) -> Read<Quotation> {
     let (storage, quotations) = (&engine.storage, Quotations(&engine.storage));

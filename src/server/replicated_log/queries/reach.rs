@@ -1,24 +1,24 @@
 //! RESOLVE with a text: whom its mentions notify in a room, and whom they miss.
 
-use super::{Core, Handled, LogEngine, Request};
-use crate::domain::ChatText;
-use crate::domain::content::reach::{Reach, Why};
+use super::{Core, Handled, Incoming, LogEngine};
 use crate::domain::ids::{partner, partners};
+use crate::protocol::content::reach::{Reach, Why};
+use crate::protocol::{Event, Post};
 use crate::server::chat_state::Denial;
 
 pub(super) fn request(
     engine: &LogEngine,
     core: &mut Core,
-    request: Request,
-    content: &str,
+    request: Incoming,
+    post: &Post,
 ) -> Handled {
-    let Request { conn, session, user, msg, step } = request;
+    let Incoming { conn, session, user, msg, step } = request;
     let (storage, room_id) = (&engine.storage, &msg.room_id);
     let is_of_others = partners(room_id).is_some() && partner(room_id, user).is_none();
     if is_of_others || !storage.may_read(session, room_id) {
-        return Err(Denial::NO_READER.of(msg).into());
+        return Err(Denial::NO_READER.of(msg));
     }
-    let text = ChatText::parse(content).text;
+    let text = post.text();
     // A guest may not list the accounts.
     let has_account = storage.is_logged_in(session, user);
     let mut reach =
@@ -34,6 +34,6 @@ pub(super) fn request(
         .retain(|missed| missed.why != Why::Unknown || !is_guest(&missed.mention.to_lowercase()));
     let users: usize = reach.missed.iter().map(|missed| missed.users.len()).sum();
     core.charge_told(conn, reach.notified.len() + users + text.matches('@').count(), step);
-    request.reply(core, &reach);
+    request.reply(core, Event::Reach(reach));
     Ok(())
 }

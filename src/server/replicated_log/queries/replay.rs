@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use crate::domain::stamped_chat::{deleted, shown_entry};
-use crate::domain::{Frame, Index, Message};
+use crate::domain::Index;
+use crate::protocol::stamped_chat::{deleted, replayed};
+use crate::protocol::{Frame, Message};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::{Item, MessageStore, Read, Seek};
 
@@ -155,9 +156,9 @@ impl<'a> Entries<'a> {
         };
         let own = storage.messages.message(room_id, about)?.map(|it| {
             if entry.is_message() {
-                shown_entry(&it, it.timestamp)
+                replayed(&it).to_frame()
             } else {
-                deleted(&it, Some(entry.seq()))
+                deleted(&it, Some(entry.seq())).to_frame()
             }
         });
         Ok(updates.iter().map(Message::to_frame).chain(own).collect())

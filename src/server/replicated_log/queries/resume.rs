@@ -4,22 +4,26 @@
 //! missed message. From then on all rooms arrive in the order of the log, so one position is enough for the next move, too.
 
 use super::replay::OrderedReplay;
-use super::{Core, Handled, LogEngine, Request, not_ready};
-use crate::domain::Message;
-use crate::domain::content::Position;
-use crate::domain::content::membership::{Resume, Resumed};
-use crate::domain::request_checks::parse;
+use super::{Core, Handled, Incoming, LogEngine, not_ready};
+use crate::protocol::content::Position;
+use crate::protocol::content::membership::{Resume, Resumed};
+use crate::protocol::{Event, Message};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::replays::REPLAYS_MAX;
 use crate::server::replicated_log::commands::presence::is_settled;
 
 /// It is handled again whenever a history has been sent, and goes on with the rooms that are left.
-pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, msg, step, .. } = request;
-    let (Resume { after }, applied) = (parse(msg)?, engine.storage.applied());
-    engine.must_have_applied(after, msg)?;
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    Resume { after }: Resume,
+) -> Handled {
+    let Incoming { conn, session, step, .. } = request;
+    let applied = engine.storage.applied();
+    engine.must_have_applied(after)?;
     if !is_settled(engine, core, session) {
-        return Err(not_ready(&msg.message_id, "earlier requests are not committed yet"));
+        return Err(not_ready("earlier requests are not committed yet"));
     }
     let here = core
         .presence
@@ -43,10 +47,10 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         }
     }
     if engine.feeds.count(session, None) > 0 {
-        return Err(core.must_read_room(session, &msg.message_id));
+        return Err(core.must_read_room(session));
     }
     rooms.retain(|room_id| core.is_member_here(session, room_id));
     let position = Some(Position::Sequence(applied));
-    request.send(&Message { position, ..request.answer(core, &Resumed { rooms }) });
+    request.send(Message { position, ..request.answer(core, Event::Resume(Resumed { rooms })) });
     Ok(())
 }

@@ -4,14 +4,20 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
 
-use super::{Core, Handled, LogEngine, Request};
-use crate::domain::content::{RoomStatistics, Statistics};
+use super::{Core, Handled, Incoming, LogEngine};
+use crate::protocol::Event;
+use crate::protocol::content::{RoomStatistics, Statistics, StatusRequest};
 use crate::server::chat_state::store::MessageStore;
-use crate::server::core::status::{ROOMS_TOLD, first_page, rooms_after};
+use crate::server::core::status::{ROOMS_TOLD, first_page};
 
-pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, user, msg, step, .. } = request;
-    let after = rooms_after(msg)?;
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: StatusRequest,
+) -> Handled {
+    let Incoming { conn, session, user, step, .. } = request;
+    let after = asked.after.unwrap_or_default();
     let entered = core.presence.get(session).map_or(&[] as &[String], |info| info.rooms.as_slice());
     let history = engine.storage.messages.history();
     let has_missed = Cell::new(false);
@@ -47,7 +53,7 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     }
     let next = rooms.last().filter(|_| has_more).map(|room| room.room_id.clone());
     let statistics = Statistics { rooms, next, ..engine.storage.statistics() };
-    request.reply(core, &statistics);
     core.charge_told(conn, statistics.rooms.len(), step);
+    request.reply(core, Event::Stats(statistics));
     Ok(())
 }

@@ -3,11 +3,11 @@
 use std::iter;
 
 use super::history::{PAGE_BYTES, UNPACK_WORK};
-use super::{Core, Handled, LogEngine, Request, followed_threads};
-use crate::domain::content::{HistoryPage, ThreadRequest};
-use crate::domain::request_checks::{invalid, parse};
-use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Index, Kind, RequestError};
+use super::{Core, Handled, Incoming, LogEngine, followed_threads};
+use crate::domain::Index;
+use crate::protocol::content::{HistoryPage, ThreadRequest};
+use crate::protocol::stamped_chat::as_shown;
+use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::{MessageStore, Read};
 use crate::server::replicated_log::notices::send_messages;
@@ -15,46 +15,32 @@ use crate::server::replicated_log::notices::send_messages;
 /// The most messages of a page. Each may be in a block of its own.
 const PAGE_MESSAGES: usize = 50;
 
-/// The content of a THREAD request, which asks for one thread, or which threads of the room the account follows.
-#[derive(serde::Deserialize)]
-struct ThreadFields {
-    followed: Option<bool>,
-    index: Option<Index>,
-    after: Option<Index>,
-}
-
 /// Waits like HISTORY.
-pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, msg, step, .. } = request;
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: ThreadRequest,
+) -> Handled {
+    let Incoming { conn, session, msg, step, .. } = request;
     let room_id = &msg.room_id;
-    if !engine.feeds.is_replaying(session, room_id) || room_id.contains('+') {
-        engine.must_be_in(core, request)?;
-    }
-    let asked = match parse(msg)? {
-        ThreadFields { followed: Some(true), .. } => {
-            return followed_threads::request(engine, core, request);
-        }
-        ThreadFields { index: Some(index), after, .. } => ThreadRequest { index, after },
-        ThreadFields { index: None, .. } => {
-            return Err(invalid(msg, "content of THREAD: missing field `index`").into());
-        }
-    };
+    must_be_reader(engine, core, request)?;
     engine.must_be_current(session, msg)?;
     let found = read_thread(&engine.storage, room_id, asked)
         .map_err(|_| engine.wait_as_current(request))?;
     let is_readable =
         |(root, _): &(Index, _)| *root > engine.readable_after(core, session, room_id);
     let Some((root, page)) = found.filter(is_readable) else {
-        let (message_id, target) = (msg.message_id.clone(), asked.index.to_string());
-        return Err(RequestError::NotFound { message_id, target }.into());
+        return Err(Refusal::not_found(asked.index));
     };
     let replies = page.messages.iter().filter_map(|it| it.seq).filter(|seq| *seq != root);
-    let all = iter::once(root).chain(replies).map(|seq| (&**room_id, seq));
-    let answer = request.answer(core, &page).in_room(room_id).to_frame();
-    send_messages(engine, core, request, &answer, all)
+    let all: Vec<_> = iter::once(root).chain(replies).map(|seq| (room_id.clone(), seq)).collect();
+    let count = page.messages.len() as u64;
+    let answer = request.answer(core, Event::Thread(page)).in_room(room_id);
+    let bytes = send_messages(engine, core, request, answer, &all)
         .map_err(|_| engine.wait_as_current(request))?;
-    core.charge(conn, (1 + page.messages.len() as u64) * UNPACK_WORK, step);
-    core.charge_bytes(conn, answer.len(), step);
+    core.charge(conn, (1 + count) * UNPACK_WORK, step);
+    core.charge_bytes(conn, bytes, step);
     Ok(())
 }
 
@@ -72,7 +58,7 @@ fn read_thread(
     // One block after the other, because the cache cannot hold many long messages.
     for seq in rest.iter().take(PAGE_MESSAGES) {
         let found = storage.messages.message(room_id, *seq)?;
-        if let Some(said) = found.filter(|it| it.kind() == Kind::Chat) {
+        if let Some(said) = found.filter(crate::protocol::Message::is_chat) {
             bytes += said.content.text().len();
             page.messages.push(as_shown(&said));
         }
@@ -82,4 +68,18 @@ fn read_thread(
         }
     }
     Ok(storage.messages.message(room_id, root)?.map(|_| (root, page)))
+}
+
+/// THREAD with `followed`.
+pub(crate) fn followed(engine: &mut LogEngine, core: &mut Core, request: Incoming) -> Handled {
+    must_be_reader(engine, core, request)?;
+    followed_threads::request(engine, core, request)
+}
+
+fn must_be_reader(engine: &LogEngine, core: &Core, request: Incoming) -> Handled {
+    let (session, room_id) = (request.session, &request.msg.room_id);
+    if !engine.feeds.is_replaying(session, room_id) || room_id.contains('+') {
+        engine.must_be_in(core, request)?;
+    }
+    Ok(())
 }

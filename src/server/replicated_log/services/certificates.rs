@@ -1,22 +1,28 @@
 //! CERTIFICATE: an operator starts or stops the orders. This also says which names need a certificate.
 
-use crate::domain::content::ClusterStatus;
-use crate::domain::content::certificate::{AcmeStatus, CertificateRequest, Plan, name_at};
-use crate::domain::content::plan::Intent;
-use crate::domain::request_checks::{check_id, invalid, parse};
-use crate::domain::{ClusterId, Key, Kind, Message};
+use crate::domain::{ClusterId, Key};
+use crate::protocol::checks::check_id;
+use crate::protocol::content::ClusterStatus;
+use crate::protocol::content::certificate::{AcmeStatus, CertificateRequest, Plan, name_at};
+use crate::protocol::content::plan::Intent;
+use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::certificates::CertificateEntry;
-use crate::server::core::{Core, Handled, Request, not_ready};
+use crate::server::core::{Core, Handled, Incoming, not_ready};
 use crate::server::replicated_log::commands::{Handler, PLAIN};
 use crate::server::replicated_log::pipeline::Answer;
 use crate::server::replicated_log::{LogEngine, Step};
 
-pub(crate) const HANDLER: Handler = Handler { request, answer, ..PLAIN };
+pub(crate) const HANDLER: Handler = Handler { answer, ..PLAIN };
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: CertificateRequest,
+) -> Handled {
     let (msg, session) = (request.msg, &core.author_of(request)?);
     check_id(msg)?;
-    let asked = parse(msg)?;
+
     let fault = match &asked {
         _ if cfg!(not(feature = "acme")) => Some("this server was built without the feature acme"),
         _ if core.config.key.is_none() => Some("this cluster has no key"),
@@ -25,14 +31,14 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
         _ => None,
     };
     if let Some(fault) = fault {
-        return Err(invalid(msg, fault).into());
+        return Err(Refusal::invalid(fault));
     }
     let cluster = cluster_of(engine, core).filter(|_| core.is_ready());
-    let cluster = cluster.ok_or_else(|| not_ready(&msg.message_id, "the server is starting"))?;
+    let cluster = cluster.ok_or_else(|| not_ready("the server is starting"))?;
     if let CertificateRequest::TakeOver { from } = asked {
         core.must_displace_nothing(request, Intent::TakeOver { from: Some(from) })?;
     }
-    let request = Request { session, ..request };
+    let request = Incoming { session, ..request };
     let entry = request.entry(&CertificateEntry::Asked { cluster, request: asked });
     engine.submit_change(core, request, session, entry)
 }
@@ -40,8 +46,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
 fn answer(_: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
     let id = &answer.entry.message_id;
     if !answer.refuse(core, id, step) {
-        let msg = Message::of(Kind::Certificate, core.server_id.as_str()).with_id(id);
-        step.cm.send_to_conn(answer.conn, &msg.with_content(&CertificateRequest::Done).to_frame());
+        core.answer(answer.conn, id, Event::Certificate(CertificateRequest::Done), step);
     }
 }
 

@@ -6,19 +6,20 @@ use std::collections::BTreeSet;
 use crossbeam_channel::Sender;
 use sha2::{Digest, Sha256};
 
-use crate::domain::content::{FileNumber, FilePath, FileSynced, Upload};
 use crate::domain::input::quantity::size_text;
-use crate::domain::refusal_text::text;
-use crate::domain::request_checks::{check_id, parse};
+use crate::domain::sentence::text;
 use crate::domain::ticket::{Purpose, Ticket};
-use crate::domain::{Index, Key, Kind, Message, RefusedRequest};
+use crate::domain::{Index, Key};
+use crate::protocol::checks::check_id;
+use crate::protocol::content::{FileNumber, FilePath, FileSynced, Upload};
+use crate::protocol::{Event, Message, Post, Refusal};
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::files::KnownFile;
 use crate::server::chat_state::files::{NAME_BYTES_MAX, Reservation, Waiting};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
-use crate::server::core::{Core, Handled, Request, not_ready};
+use crate::server::core::{Core, Handled, Incoming, not_ready};
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::{
     Handler, PLAIN, account::operator_session, audit::note_visit, presence::NOBODY,
@@ -26,9 +27,7 @@ use crate::server::replicated_log::commands::{
 use crate::server::replicated_log::pipeline::{Answer, Committed};
 use crate::server::replicated_log::{LogEngine, Step};
 
-pub(crate) const UPLOAD: Handler = Handler { request, answer, ..PLAIN };
-pub(crate) const CANCEL: Handler = Handler { request: cancel, ..PLAIN };
-pub(crate) const DOWNLOAD: Handler = Handler { request: download, ..PLAIN };
+pub(crate) const UPLOAD: Handler = Handler { answer, ..PLAIN };
 pub(crate) const SYNCED: Handler = Handler { tell: wake_fetcher, ..PLAIN };
 
 /// What the thread `files` has found on this server's disk.
@@ -82,25 +81,25 @@ impl LocalFiles {
     }
 
     /// Refuses `msg` unless this server can store `upload`.
-    pub(crate) fn check_upload(&self, core: &Core, msg: &Message, upload: &Upload) -> Handled {
+    pub(crate) fn check_upload(&self, core: &Core, upload: &Upload) -> Handled {
         let Some(free_bytes) = self.free_bytes else {
-            return Err(core.unsupported(msg, "files on this server").into());
+            return Err(core.unsupported("files on this server"));
         };
-        let (message_id, size) = (msg.message_id.clone(), size_text(upload.size));
+        let size = size_text(upload.size);
         if upload.name.is_empty() || upload.name.len() > NAME_BYTES_MAX {
             let text = text!("the name of a file has 1 to {count} bytes", count = NAME_BYTES_MAX);
-            return Err(text.invalid(&message_id).into());
+            return Err(Refusal::invalid(text));
         }
         if upload.size > core.settings.file_bytes_max {
             let limit = size_text(core.settings.file_bytes_max);
             let text = text!("the file has {size}, and the limit is {limit}", size, limit);
-            return Err(RefusedRequest::limit(&message_id, text, "--file-bytes-max").into());
+            return Err(Refusal::limit_of(text, "--file-bytes-max"));
         }
         if upload.size > free_bytes {
             let free = size_text(free_bytes);
             let text =
                 text!("the file has {size}, and the server's disk has room for {free}", size, free);
-            return Err(text.limit(&message_id).into());
+            return Err(Refusal::limit(text));
         }
         Ok(())
     }
@@ -125,10 +124,15 @@ pub(crate) fn count_missing(engine: &LogEngine) -> u64 {
     swept.chain(newer.map(|(_, file)| file)).filter(is_promised).count() as u64
 }
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(crate) fn upload(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    upload: Upload,
+) -> Handled {
     check_id(request.msg)?;
-    let upload: Upload = parse(request.msg)?;
-    engine.services.files.check_upload(core, request.msg, &upload)?;
+
+    engine.services.files.check_upload(core, &upload)?;
     let entry = request.entry(&Reservation { upload, quota: core.settings.file_quota });
     engine.submit_note(core, request, entry, 0)?;
     // Each server then writes and syncs a file.
@@ -143,35 +147,44 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
         return;
     }
     let Some(Waiting { shared, .. }) = engine.storage.files.reserved_by(entry) else {
-        core.refuse(answer.conn, Denial::NoFile.to_error(&entry.message_id, entry), step);
+        core.refuse(answer.conn, &entry.message_id, &Denial::NoFile.of(entry), step);
         return;
     };
     let path = upload_path(engine, core, answer.session(), shared.file, &shared.upload.name);
-    let told = Message::of(entry.kind(), core.server_id.as_str()).with_id(&entry.message_id);
-    step.cm.send_to_conn(answer.conn, &told.with_content(&path).to_frame());
+    core.answer(answer.conn, &entry.message_id, Event::Upload(path), step);
 }
 
-fn cancel(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(crate) fn cancel(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    number: FileNumber,
+) -> Handled {
     check_id(request.msg)?;
-    engine.submit_note(core, request, request.entry(&parse::<FileNumber>(request.msg)?), 0)
+    engine.submit_note(core, request, request.entry(&number), 0)
 }
 
-fn download(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, msg, step, .. } = request;
-    let FileNumber { file } = parse(msg)?;
+pub(crate) fn download(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    FileNumber { file }: FileNumber,
+) -> Handled {
+    let Incoming { conn, session, msg, step, .. } = request;
+
     if Overview(&engine.storage).may_see_photo(session, file) {
-        request.reply(core, &download_path(engine, core, request, file, "photo"));
+        request.reply(core, Event::Download(download_path(engine, core, request, file, "photo")));
         core.charge(conn, 2 * REQUEST_WORK, step);
         return Ok(());
     }
     let readable = readable_message_of(engine, core, session, file);
-    let (room_id, index) = readable.ok_or_else(|| Denial::NoFile.to_error(&msg.message_id, msg))?;
+    let (room_id, index) = readable.ok_or_else(|| Denial::NoFile.of(msg))?;
     let Ok(details) = engine.storage.messages.details(room_id, index) else {
         return Err(engine.blocks.wait(request));
     };
     let name =
         details.files.iter().find(|it| it.file == file).map_or("preview", |it| &it.upload.name);
-    request.reply(core, &download_path(engine, core, request, file, name));
+    request.reply(core, Event::Download(download_path(engine, core, request, file, name)));
     let room_id = room_id.to_string();
     note_visit(engine, core, (request.user, &room_id), step);
     core.charge(conn, 2 * REQUEST_WORK, step);
@@ -224,7 +237,7 @@ pub(crate) fn upload_path(
 fn download_path(
     engine: &LogEngine,
     core: &Core,
-    request: Request,
+    request: Incoming,
     file: Index,
     name: &str,
 ) -> FilePath {
@@ -236,8 +249,8 @@ fn download_path(
 /// Tells all servers that this one has synced an upload.
 pub(crate) fn report_synced(engine: &mut LogEngine, core: &Core, synced: &FileSynced, step: &Step) {
     engine.services.files.note_file(synced.file, true);
-    let entry = Message::of(Kind::FileSynced, "").with_id(format!("file-{}", synced.file));
-    engine.forward(NOBODY, &operator_session(core, NOBODY), entry.with_content(synced), step);
+    let entry = Message::entry("", synced).with_id(format!("file-{}", synced.file));
+    engine.forward(NOBODY, &operator_session(core, NOBODY), entry, step);
 }
 
 /// Whether the object store or a majority of the voters has `upload`.
@@ -262,11 +275,11 @@ pub(crate) fn is_far(engine: &LogEngine, number: Index) -> bool {
 }
 
 /// Makes the CHAT `entry` with this `text` wait until its files are durable.
-pub(crate) fn must_have_files(engine: &LogEngine, entry: &Message, text: &str) -> Handled {
-    let found = engine.storage.files.uploads_named(&engine.storage.people, &entry.sender_id, text);
-    let (named, previews) = found.map_err(|it| it.to_error(&entry.message_id, entry))?;
+pub(crate) fn must_have_files(engine: &LogEngine, entry: &Message, post: &Post) -> Handled {
+    let found = engine.storage.files.uploads_named(&engine.storage.people, &entry.sender_id, post);
+    let (named, previews) = found.map_err(|it| it.of(entry))?;
     if named.iter().chain(&previews).all(|upload| is_durable(engine, upload)) {
         return Ok(());
     }
-    Err(not_ready(&entry.message_id, "a majority does not have its files yet"))
+    Err(not_ready("a majority does not have its files yet"))
 }

@@ -1,4 +1,4 @@
-//! `LINK_PREVIEW`: an account asks its server for the [card of a link](crate::domain::content::link_preview). A thread fetches the page.
+//! `LINK_PREVIEW`: an account asks its server for the [card of a link](crate::protocol::content::link_preview). A thread fetches the page.
 //!
 //! ```text
 //!   {url} ─▶ limits ─▶ job ─▶ thread `preview` ─▶ fetched ─▶ {preview, pieces}        {url, piece} ─▶ {piece}
@@ -13,16 +13,14 @@ use std::time::Instant;
 use crossbeam_channel::Sender;
 
 use super::files::is_durable;
-use crate::domain::content::link_preview::{
-    LinkPreview, PreviewAnswer, PreviewRequest, STORED_PICTURE_BYTES_MAX, URL_BYTES_MAX,
-    with_preview,
-};
-use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Kind, Message, RequestError};
 use crate::network::ConnId;
 use crate::network::fairness::{Buckets, Drain};
+use crate::protocol::content::link_preview::{
+    LinkPreview, PreviewAnswer, PreviewRequest, STORED_PICTURE_BYTES_MAX, URL_BYTES_MAX,
+};
+use crate::protocol::{Event, Post, Refusal};
 use crate::server::chat_state::Denial;
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::commands::must_have_account;
 use crate::server::step::Step;
@@ -111,8 +109,7 @@ impl Previews {
             self.pictures.push_front((conn, url, pieces));
             self.pictures.truncate(PICTURES_MAX);
         }
-        let msg = Message::of(Kind::LinkPreview, core.server_id.as_str()).with_id(message_id);
-        step.cm.send_to_conn(conn, &msg.with_content(&answer).to_frame());
+        core.answer(conn, &message_id, Event::LinkPreview(answer), step);
     }
 
     /// The piece `number` of the picture that `conn` has got for `url`. The last piece frees the picture.
@@ -133,46 +130,52 @@ impl Previews {
     }
 }
 
-pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, user, msg, step, .. } = request;
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    PreviewRequest { url, piece }: PreviewRequest,
+) -> Handled {
+    let Incoming { conn, user, msg, step, .. } = request;
     must_have_account(&engine.storage, request)?;
-    let (PreviewRequest { url, piece }, previews) =
-        (parse(msg)?, &mut engine.services.link_previews);
+    let previews = &mut engine.services.link_previews;
     let Some(jobs) = previews.jobs.clone() else {
-        return Err(core.unsupported(msg, "previews of links on this server").into());
+        return Err(core.unsupported("previews of links on this server"));
     };
     if !engine.storage.people.has_link_previews() {
-        return Err(TURNED_OFF.of(msg).into());
+        return Err(TURNED_OFF.of(msg));
     }
     if url.len() > URL_BYTES_MAX {
-        return Err(invalid(msg, &format!("the url has more than {URL_BYTES_MAX} bytes")).into());
+        return Err(Refusal::invalid(format!("the url has more than {URL_BYTES_MAX} bytes")));
     }
     if let Some(number) = piece {
         let piece = previews.piece(conn, &url, number);
         core.charge_bytes(conn, piece.as_ref().map_or(0, String::len), step);
-        request.reply(core, &PreviewAnswer { piece, ..PreviewAnswer::default() });
+        request
+            .reply(core, Event::LinkPreview(PreviewAnswer { piece, ..PreviewAnswer::default() }));
         return Ok(());
     }
     let message_id = msg.message_id.clone();
     if !previews.admit(user, step.now) {
-        let reason = "too many previews of links at once; try again in a few seconds".into();
-        return Err(RequestError::LimitReached { message_id, reason }.into());
+        let reason = "too many previews of links at once; try again in a few seconds";
+        return Err(Refusal::limit(reason));
     }
     // This fails only while the server stops.
     let _ = jobs.send(PreviewJob { conn, user: user.into(), message_id, url });
     Ok(())
 }
 
-/// The `content` of the CHAT `entry` with as much of its card as can be stored now. A card never makes a message wait.
+/// `post` of a session and its user, with as much of its card as can be stored now.
 pub(crate) fn with_usable_card(
     engine: &LogEngine,
-    session: &str,
-    entry: &Message,
-    content: &str,
-) -> Handled<String> {
-    let Some(preview) = LinkPreview::sent_in(content) else { return Ok(content.into()) };
-    let preview = preview.map_err(|reason| invalid(entry, &reason))?;
-    Ok(with_preview(content, usable_card(engine, (session, &entry.sender_id), &preview).as_ref()))
+    sender: (&str, &str),
+    post: Post,
+) -> Handled<Post> {
+    let Some(preview) = post.link_preview().transpose().map_err(Refusal::invalid)? else {
+        return Ok(post);
+    };
+    let usable = usable_card(engine, sender, preview);
+    Ok(post.with_link_preview(usable.as_ref()))
 }
 
 /// As much of the card `preview` of `user` as can be stored now.

@@ -4,17 +4,18 @@ use std::collections::VecDeque;
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use crate::domain::content::Role;
-use crate::domain::content::mail::{Email, MailAnswer, MailRequest, MailStatus};
-use crate::domain::refusal_text::text;
-use crate::domain::request_checks::{check_id, invalid, parse};
-use crate::domain::stamped_chat::as_shown;
-use crate::domain::{ChatText, Content, Kind, Message, RefusedRequest, Token};
+use crate::domain::Token;
+use crate::domain::sentence::text;
+use crate::protocol::checks::check_id;
+use crate::protocol::content::Role;
+use crate::protocol::content::mail::{MailAnswer, MailRequest, MailStatus};
+use crate::protocol::stamped_chat::as_shown;
+use crate::protocol::{Event, Message, Refusal};
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::mail::{Change, MailEntry, NO_LINK};
 use crate::server::chat_state::{Account, Overview, People, Tag};
 use crate::server::core::limits::REQUEST_WORK;
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::replicated_log::commands::account::operator_session;
 use crate::server::replicated_log::commands::{Handler, PLAIN, must_have_account};
 use crate::server::replicated_log::login::proof::must_prove;
@@ -33,7 +34,7 @@ const PREVIEW_BYTES_MAX: usize = 400;
 /// The most bytes of a text's tags that do not count towards that limit.
 const PREVIEW_TAG_BYTES_MAX: usize = 1000;
 
-pub(crate) const HANDLER: Handler = Handler { request, answer, ..PLAIN };
+pub(crate) const HANDLER: Handler = Handler { answer, ..PLAIN };
 
 /// What this server knows about mail by itself.
 #[derive(Debug, Default)]
@@ -56,11 +57,16 @@ impl MailNotes {
     }
 }
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: MailRequest,
+) -> Handled {
     use MailRequest as R;
-    let Request { conn, user, msg, step, .. } = request;
+    let Incoming { conn, user, msg, step, .. } = request;
     check_id(msg)?;
-    check_address(msg)?;
+
     core.charge(conn, REQUEST_WORK, step);
     let session = &match request.session {
         "" => operator_session(core, conn),
@@ -68,7 +74,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     };
     let own =
         |it| must_have_account(&engine.storage, request).map(|()| MailEntry::Of(user.into(), it));
-    let asked = parse(msg)?;
+
     match &asked {
         R::Set { .. } | R::Remove => must_prove(engine, core, request, WayIn::Address, user)?,
         R::Invite { name, .. } => must_prove(engine, core, request, WayIn::Link, name)?,
@@ -87,54 +93,42 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
             let offered = shown(engine, core, "").offered;
             request.reply(
                 core,
-                &MailAnswer { offered, ..delivery(&engine.storage.people, request, &name)? },
+                Event::Mail(
+                    MailAnswer { offered, ..delivery(&engine.storage.people, request, &name)? }
+                        .into(),
+                ),
             );
             return Ok(());
         }
         R::Preview => return preview(engine, core, request),
         R::Forgot { email } if shown(engine, core, "").offered => {
-            engine.may_forward(session, &msg.message_id)?;
+            engine.may_forward(session)?;
             let from = core.conns.get(&conn).map(|it| it.addr.ip());
             if !engine.services.mail.takes_forgot(from, step.now) {
                 let text = text!("too many new passwords were asked for; try again in 10 minutes");
-                return Err(text.limit(&msg.message_id).into());
+                return Err(Refusal::limit(text));
             }
             MailEntry::Forgot { email }
         }
         asked => {
             let Some(entry) = entry_of_link(engine, request, asked)? else {
-                request.reply(core, &shown(engine, core, request.session));
+                request.reply(core, Event::Mail(shown(engine, core, request.session).into()));
                 return Ok(());
             };
             entry
         }
     };
     if !request.session.is_empty() {
-        core.may_write(session, &msg.message_id, step)?;
+        core.may_write(session, step)?;
     }
-    let request = Request { session, ..request };
+    let request = Incoming { session, ..request };
     engine.submit_change(core, request, session, request.entry(&entry))
-}
-
-/// The error of [`parse`] hides all about a content with an address.
-fn check_address(msg: &Message) -> Result<(), RefusedRequest> {
-    #[derive(serde::Deserialize)]
-    struct Field {
-        email: Option<String>,
-    }
-    let fault = parse::<Field>(msg)?.email.and_then(|it| Email::parse(&it).err());
-    let text = || {
-        text!(
-            "give one e-mail address, such as anna@example.org, with only ASCII characters before its @"
-        )
-    };
-    fault.map_or(Ok(()), |fault| Err(invalid(msg, &fault).saying(text())))
 }
 
 /// The entry for the link in a mail. `None` if `asked` would change nothing, so that a link cannot fill the log.
 fn entry_of_link(
     engine: &mut LogEngine,
-    request: Request,
+    request: Incoming,
     asked: MailRequest,
 ) -> Handled<Option<MailEntry>> {
     let stops = matches!(asked, MailRequest::Stop { .. });
@@ -142,7 +136,7 @@ fn entry_of_link(
         return Ok(None);
     };
     engine.must_be_current(&request.conn.to_string(), request.msg)?;
-    sites::must_be_at_home(engine, Request { user: &name, ..request })?;
+    sites::must_be_at_home(engine, Incoming { user: &name, ..request })?;
     let mailbox = engine.storage.account(&name).and_then(|it| it.mail.as_ref());
     let change = match mailbox.zip(Token::parse(&secret.0).map(|it| it.id())) {
         Some((it, id)) if stops && it.stop_token().is_some_and(|it| it.id() == id) => {
@@ -151,30 +145,32 @@ fn entry_of_link(
         Some((it, id)) if !stops && it.has_link(id, engine.storage.log_time_ms()) => {
             (!it.is_confirmed()).then_some(Change::Confirm(id))
         }
-        _ => return Err(NO_LINK.of(request.msg).into()),
+        _ => return Err(NO_LINK.of(request.msg)),
     };
     Ok(change.map(|it| MailEntry::Of(name.into(), it)))
 }
 
-fn preview(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+fn preview(engine: &mut LogEngine, core: &mut Core, request: Incoming) -> Handled {
     must_have_account(&engine.storage, request)?;
     let unread = Overview(&engine.storage).unread_for_mail(request.user, u64::MAX);
     let unread = unread.map_err(|_| engine.blocks.wait(request))?;
     let short = |msg: &Message| {
         let text = msg.content.text();
         // The tag of a server's notice can be longer than its words.
-        let tags = ChatText::parse(text).tags.len().min(PREVIEW_TAG_BYTES_MAX);
-        let content =
-            Content::Text(text[..text.floor_char_boundary(tags + PREVIEW_BYTES_MAX)].into());
+        let tags = msg.post().tag_bytes().min(PREVIEW_TAG_BYTES_MAX);
+        let content = text[..text.floor_char_boundary(tags + PREVIEW_BYTES_MAX)].into();
         Message { content, ..as_shown(msg) }
     };
     let messages = unread.iter().map(short).collect();
-    request.reply(core, &MailAnswer { messages, ..shown(engine, core, request.session) });
+    request.reply(
+        core,
+        Event::Mail(MailAnswer { messages, ..shown(engine, core, request.session) }.into()),
+    );
     core.charge(request.conn, unread.len() as u64 * UNPACK_WORK, request.step);
     Ok(())
 }
 
-fn delivery(people: &People, request: Request, name: &str) -> Handled<MailAnswer> {
+fn delivery(people: &People, request: Incoming, name: &str) -> Handled<MailAnswer> {
     people.must_be(Role::Admin, request.session).map_err(|denial| denial.of(request.msg))?;
     // The refusal may quote the address, which only its owner sees once the invitation is used.
     let invited = people.account(name).filter(|account| !account.has_owner());
@@ -204,9 +200,8 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
     let id = &answer.entry.message_id;
     let is_awaited = answer.entry.sender_id.is_empty() || answer.is_connected(core);
     if is_awaited && !answer.refuse(core, id, step) {
-        let msg = Message::of(Kind::Mail, core.server_id.as_str()).with_id(id);
         let told = shown(engine, core, answer.session());
-        step.cm.send_to_conn(answer.conn, &msg.with_content(&told).to_frame());
+        core.answer(answer.conn, id, Event::Mail(told.into()), step);
     }
 }
 

@@ -2,8 +2,8 @@
 //! agree on is in [`chat_state`](crate::server::chat_state).
 
 use super::ReplicatedStorage;
-use crate::domain::content::ClusterStatus;
 use crate::network::ConnId;
+use crate::protocol::content::ClusterStatus;
 
 pub(crate) mod certificates;
 pub(crate) mod files;

@@ -5,15 +5,16 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
-use crate::domain::content::{Push, PushStatus};
-use crate::domain::refusal_text::{RefusalText, text};
-use crate::domain::request_checks::{check_id, invalid, parse};
-use crate::domain::{Index, Kind, Message, RequestError};
+use crate::domain::Index;
+use crate::domain::sentence::text;
+use crate::protocol::checks::check_id;
+use crate::protocol::content::{Push, PushStatus};
+use crate::protocol::{Change, Event, Refusal};
+use crate::server::chat_state::Effect;
 use crate::server::chat_state::accounts::ways_in::WayIn;
 use crate::server::chat_state::push::{PushEntry, PushKey, Pushes};
-use crate::server::chat_state::{Change, Effect};
 use crate::server::core::limits::REQUEST_WORK;
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::replicated_log::commands::{Handler, PLAIN, must_have_account};
 use crate::server::replicated_log::login::proof::must_prove;
 use crate::server::replicated_log::pipeline::{Answer, Committed};
@@ -22,7 +23,7 @@ use crate::server::replicated_log::{LogEngine, ReplicatedStorage, Step, settings
 /// How long a user has to read a message. The page reports what was read every 5 s.
 const DELAY: Duration = Duration::from_secs(7);
 
-pub(crate) const HANDLER: Handler = Handler { request, tell, answer, ..PLAIN };
+pub(crate) const HANDLER: Handler = Handler { tell, answer, ..PLAIN };
 
 /// What the thread `push` tells the engine. It is not replicated.
 #[derive(Debug, Default)]
@@ -61,56 +62,61 @@ impl PushNotes {
     }
 }
 
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, msg, step, .. } = request;
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: Push,
+) -> Handled {
+    let Incoming { conn, session, msg, step, .. } = request;
     check_id(msg)?;
     must_have_account(&engine.storage, request)?;
-    let refused = |text: RefusalText| text.no_change(&msg.message_id);
-    let entry = match parse(msg)? {
-        Push::Key { .. } => {
-            if let Some(key) = public_key(&engine.storage, core, msg) {
-                request.send(&key);
-                core.charge(conn, REQUEST_WORK, step);
-                return Ok(());
+
+    let entry =
+        match asked {
+            Push::Key { .. } => {
+                if let Some(key) = public_key(&engine.storage) {
+                    request.reply(core, key);
+                    core.charge(conn, REQUEST_WORK, step);
+                    return Ok(());
+                }
+                let drawn = engine.services.push.drawn.clone();
+                PushEntry::Key(drawn.ok_or_else(|| {
+                    Refusal::no_change(text!("this server was built without push"))
+                })?)
             }
-            let drawn = engine.services.push.drawn.clone();
-            PushEntry::Key(
-                drawn.ok_or_else(|| refused(text!("this server was built without push")))?,
-            )
-        }
-        Push::Subscribe(to) => {
-            if let Some(fault) = to.fault() {
-                return Err(invalid(msg, &fault).into());
+            Push::Subscribe(to) => {
+                if let Some(fault) = to.fault() {
+                    return Err(Refusal::invalid(fault));
+                }
+                must_prove(engine, core, request, WayIn::Subscription, request.user)?;
+                if engine.storage.pushes.is_subscribed(&engine.storage.people, session, &to)
+                    && engine.forwards.waiting_of(session).0 == 0
+                {
+                    // The page sends it with each connection.
+                    request.send(core.ack(msg));
+                    core.charge(conn, REQUEST_WORK, step);
+                    return Ok(());
+                }
+                PushEntry::Subscribe(to)
             }
-            must_prove(engine, core, request, WayIn::Subscription, request.user)?;
-            if engine.storage.pushes.is_subscribed(&engine.storage.people, session, &to)
-                && engine.forwards.waiting_of(session).0 == 0
-            {
-                // The page sends it with each connection.
-                request.send(&core.ack(msg));
-                core.charge(conn, REQUEST_WORK, step);
-                return Ok(());
+            Push::Unsubscribe { endpoint } => PushEntry::Unsubscribe { endpoint },
+            Push::Test if !settings::push::is_enabled(engine, core) => {
+                let (text, advice) =
+                    (text!("the chat's setting push is disabled"), "; ask its operator");
+                let reason = format!("{text}{advice}");
+                let error = Refusal::no_change(reason);
+                return Err(error.advising(&[advice]).saying(text));
             }
-            PushEntry::Subscribe(to)
-        }
-        Push::Unsubscribe { endpoint } => PushEntry::Unsubscribe { endpoint },
-        Push::Test if !settings::push::is_enabled(engine, core) => {
-            let (text, advice) =
-                (text!("the chat's setting push is disabled"), "; ask its operator");
-            let (message_id, reason) = (msg.message_id.clone(), format!("{text}{advice}"));
-            let error = RequestError::ChangeRefused { message_id, reason, later: false };
-            return Err(error.advising(&[advice]).saying(text).into());
-        }
-        Push::Test => {
-            if engine.storage.pushes.of(request.user).next().is_none() {
-                return Err(refused(text!(
-                    "none of your devices gets pushes; turn on Notifications first"
-                ))
-                .into());
+            Push::Test => {
+                if engine.storage.pushes.of(request.user).next().is_none() {
+                    return Err(Refusal::no_change(text!(
+                        "none of your devices gets pushes; turn on Notifications first"
+                    )));
+                }
+                PushEntry::Test
             }
-            PushEntry::Test
-        }
-    };
+        };
     engine.submit_note(core, request, request.entry(&entry), 0)
 }
 
@@ -130,17 +136,13 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
 
 fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
     let asks_key = matches!(answer.entry.change(), Change::Push(PushEntry::Key(_)));
-    match public_key(&engine.storage, core, &answer.entry)
-        .filter(|_| asks_key && answer.is_connected(core))
-    {
-        Some(key) => step.cm.send_to_conn(answer.conn, &key.to_frame()),
+    match public_key(&engine.storage).filter(|_| asks_key && answer.is_connected(core)) {
+        Some(key) => core.answer(answer.conn, &answer.entry.message_id, key, step),
         None => engine.acknowledge(core, answer, step),
     }
 }
 
 /// The answer to the `question` for the key, if there is one.
-fn public_key(storage: &ReplicatedStorage, core: &Core, question: &Message) -> Option<Message> {
-    let key = storage.pushes.key.as_ref()?.public.clone();
-    let answer = Message::of(Kind::Push, core.server_id.as_str());
-    Some(answer.with_id(&question.message_id).with_content(&Push::Key { key }))
+fn public_key(storage: &ReplicatedStorage) -> Option<Event> {
+    Some(Event::Push(Push::Key { key: storage.pushes.key.as_ref()?.public.clone() }))
 }

@@ -18,22 +18,21 @@ use std::sync::Arc;
 
 use crossbeam_channel::Sender;
 
-use crate::domain::content::resolve::{Prefer, Sought};
-use crate::domain::content::{SearchPage, SearchRequest};
-use crate::domain::request_checks::{invalid, parse};
-use crate::domain::{Index, Kind, Message, RefusedRequest};
-use crate::error::RequestError;
+use crate::domain::Index;
 use crate::network::ConnId;
 use crate::network::fairness::source_of;
+use crate::protocol::content::resolve::{Prefer, Sought};
+use crate::protocol::content::{SearchPage, SearchRequest};
+use crate::protocol::{Event, Message, Refusal, Wait};
 use crate::search::{Query, Reading};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::people::cards::zone_named;
 use crate::server::chat_state::store::{End, MessageStore, Read, WhichRooms};
 use crate::server::core::connections::WAIT_MAX;
-use crate::server::core::{Blocked, Core, Handled, Request};
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::LogEngine;
-use crate::server::replicated_log::notices::send_messages;
+use crate::server::replicated_log::notices::{places_of, send_messages};
 use crate::server::replicated_log::queries::names;
 use crate::server::step::Step;
 
@@ -149,18 +148,20 @@ impl Searches {
 }
 
 /// Waits like HISTORY, so that earlier deletions and changes of rights count. Then it waits for its page.
-pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, session, msg, step, .. } = request;
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: SearchRequest,
+) -> Handled {
+    let Incoming { conn, session, step, .. } = request;
     let page = match engine.services.search.pages.get_mut(&conn) {
         Some(page) => page.take(),
-        None => begin_search(engine, core, request)?,
+        None => begin_search(engine, core, request, asked)?,
     };
     let Some(mut page) = page else {
-        let (message_id, reason) = (msg.message_id.clone(), "too many searches are queued".into());
-        return Err(Blocked::WaitForAnswer(
-            RequestError::NotReady { message_id, reason },
-            WAIT_MAX,
-        ));
+        let reason = "too many searches are queued";
+        return Err(Refusal::not_ready(reason).after(Wait::Answer(WAIT_MAX)));
     };
     let is_readable = |found: &Message| {
         let (room_id, seq) = (&found.room_id, found.seq.unwrap_or(0));
@@ -183,17 +184,16 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     (page.messages, page.marks) =
         found.filter_map(|(found, is_readable)| (is_readable == Ok(true)).then_some(found)).unzip();
     page.similar.retain(|seq| page.messages.iter().any(|found| found.seq == Some(*seq)));
-    let answer = Message::of(Kind::Search, core.server_id.as_str());
-    let frame = answer.with_id(&msg.message_id).with_content(&page).to_frame();
-    let all = page.messages.iter().map(|it| (&*it.room_id, it.seq.unwrap_or(0)));
-    if send_messages(engine, core, request, &frame, all).is_err() {
+    let (answer, all) =
+        (request.answer(core, Event::Search(page.clone())), places_of(&page.messages));
+    let Ok(bytes) = send_messages(engine, core, request, answer, &all) else {
         engine.services.search.pages.insert(conn, Some(page));
         return Err(engine.blocks.wait(request));
-    }
+    };
     engine.services.search.pages.remove(&conn);
 
     core.charge_told(conn, page.messages.len(), step);
-    core.charge_bytes(conn, frame.len(), step);
+    core.charge_bytes(conn, bytes, step);
     Ok(())
 }
 
@@ -201,13 +201,14 @@ pub(crate) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
 fn begin_search(
     engine: &mut LogEngine,
     core: &mut Core,
-    request: Request,
+    request: Incoming,
+    asked: SearchRequest,
 ) -> Handled<Option<SearchPage>> {
-    let Request { conn, session, user, msg, .. } = request;
+    let Incoming { conn, session, user, msg, .. } = request;
     let Some(wake) = engine.services.search.wake.clone() else {
-        return Err(core.unsupported(msg, "search index on this server").into());
+        return Err(core.unsupported("search index on this server"));
     };
-    let asked: SearchRequest = parse(msg)?;
+
     engine.must_be_current(session, msg)?;
     let filters = asked.query.matches([':', '#', '@', '：', '＃', '＠']).count();
     names::charge(engine, core, request, Sought::Room, filters * if asked.typed { 4 } else { 1 });
@@ -222,11 +223,9 @@ fn begin_search(
     let zone = (asked.time_zone.as_deref().and_then(zone_named), asked.utc_offset_min.unwrap_or(0));
     let reading = if asked.typed { Reading::Typed } else { Reading::Exact };
     let mut query =
-        Query::resolve(&asked.query, user, zone, reading, &ids_of).map_err(|fault| {
-            RefusedRequest {
-                text: fault.text().map(Box::new),
-                ..invalid(msg, &fault.to_string()).into()
-            }
+        Query::resolve(&asked.query, user, zone, reading, &ids_of).map_err(|fault| Refusal {
+            text: fault.text().map(Box::new),
+            ..Refusal::invalid(fault.to_string())
         })?;
     // The time of a search must not tell whether a closed room exists, or has a word.
     let names_rooms = !query.rooms.is_empty();

@@ -11,21 +11,20 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use crossbeam_channel::Sender;
-use serde_json::json;
 
 use self::recent::{Choosing, Refusals};
-use crate::domain::content::login::{SignOn, SignOnStatus};
 use crate::domain::ids::Name;
 use crate::domain::provider::{Identity, Rejection, Verdict};
-use crate::domain::refusal_text::{sentence, text};
-use crate::domain::request_checks::invalid;
-use crate::domain::{Kind, Message, RefusedRequest, RequestError, Token, TokenId};
+use crate::domain::sentence::{Sentence, sentence, text};
+use crate::domain::{Token, TokenId};
 use crate::network::ConnId;
 use crate::network::fairness::source_of;
+use crate::protocol::content::login::{LoginAnswer, SignOn, SignOnStatus};
+use crate::protocol::{Code, Event, Message, Refusal, Wait};
 use crate::server::chat_state::Account;
 use crate::server::chat_state::Denial;
 use crate::server::chat_state::accounts::logins::{LoginEntry, REMOVED, SignedOn, Source};
-use crate::server::core::{Blocked, Core, Handled, Request, not_ready};
+use crate::server::core::{Core, Handled, Incoming, not_ready};
 use crate::server::replicated_log::commands::account::operator_session;
 use crate::server::replicated_log::commands::own_login::device_name;
 use crate::server::replicated_log::login::proof::link_id;
@@ -41,16 +40,14 @@ const OF_SOURCE_MAX: usize = 8;
 /// How long a request waits for the provider and the log together.
 const WAIT_MAX: Duration = Duration::from_secs(30);
 
-/// The code and the reason with which a person is asked for a name.
-type NameNeeded = &'static [&'static str; 2];
+/// The reason with which a person is asked for a name.
+type NameNeeded = &'static str;
 const NO_NAME: NameNeeded =
-    &["NAME_NEEDED", sentence!("the provider has no user name for you (claim preferred_username)")];
-const FORMER_NAME: NameNeeded = &["NAME_NEEDED", sentence!("a former account had your name")];
-const TAKEN_NAME: NameNeeded = &["NAME_NEEDED", sentence!("this name is taken")];
-const WRONG_NAME: NameNeeded = &[
-    "NAME_NEEDED",
-    sentence!("a name has 1 to 32 of the characters a-z 0-9 - _ and begins with a letter"),
-];
+    sentence!("the provider has no user name for you (claim preferred_username)");
+const FORMER_NAME: NameNeeded = sentence!("a former account had your name");
+const TAKEN_NAME: NameNeeded = sentence!("this name is taken");
+const WRONG_NAME: NameNeeded =
+    sentence!("a name has 1 to 32 of the characters a-z 0-9 - _ and begins with a letter");
 
 /// A request for a thread, with its number.
 pub(crate) type Job = (u64, SignOn);
@@ -144,16 +141,17 @@ impl SignOns {
 pub(crate) fn request(
     engine: &mut LogEngine,
     core: &mut Core,
-    request: Request,
+    request: Incoming,
     asked: SignOn,
 ) -> Handled {
-    let Request { conn, msg, step, .. } = request;
+    let Incoming { conn, msg, step, .. } = request;
     let message_id = msg.message_id.clone();
-    let refused = |reason| RequestError::NotAllowed { message_id: message_id.clone(), reason };
-    let failed = |reason| RequestError::NotReady { message_id: message_id.clone(), reason };
+
     if engine.services.sign_on.jobs.is_none() {
         let (text, setting) = (text!("this server has no identity provider"), " (--oidc-issuer)");
-        return Err(refused(format!("{text}{setting}")).advising(&[setting]).saying(text).into());
+        return Err(Refusal::not_allowed(format!("{text}{setting}"))
+            .advising(&[setting])
+            .saying(text));
     }
     let key = (message_id.clone(), token_id(&asked));
     let known = engine.services.sign_on.by_conn.remove(&conn).filter(|it| it.request == key);
@@ -171,48 +169,48 @@ pub(crate) fn request(
             if grant(&engine.storage, core, request, &asked).is_some() {
                 return Ok(());
             }
-            let busy = || not_ready(&message_id, "too many logins wait for the identity provider");
+            let busy = || not_ready("too many logins wait for the identity provider");
             engine.services.sign_on.start(core, conn, asked).ok_or_else(busy)?
         }
         Some((number, Stage::Waiting)) => number,
         Some((_, Stage::Judged(Verdict::Redirect { url, state }))) => {
-            request.reply(core, &json!({ "kind": "begun", "url": url, "state": state }));
+            request.reply(core, Event::Login(LoginAnswer::Begun { url, state }));
             return Ok(());
         }
         Some((_, Stage::Judged(Verdict::Refused(why)))) => {
             refusals.note(&asked, why.clone(), step.wall_ms);
-            let refusal = refused(why.reason).advising(why.advice);
-            return Err(RefusedRequest { text: why.text, ..refusal }.into());
+            let refusal = Refusal::not_allowed(why.reason).advising(why.advice);
+            return Err(Refusal { text: why.text, ..refusal });
         }
         Some((_, Stage::Judged(Verdict::Failed(reason)))) => {
             refusals.note(&asked, (&reason).into(), step.wall_ms);
-            return Err(Blocked::RefuseBecause(failed(String::new()), reason));
+            return Err(Refusal::new(Code::NotReady, reason));
         }
         Some((number, Stage::Judged(Verdict::Known(identity)))) => {
             if let Some(user) = engine.storage.people.name_of_subject(&identity.subject) {
                 crate::server::replicated_log::sites::must_be_at_home(
                     engine,
-                    Request { user, ..request },
+                    Incoming { user, ..request },
                 )?;
             }
             let signed = LoginEntry::SignedOn(admit(engine, core, request, &asked, identity)?);
-            let entry = Message::of(Kind::Login, "").with_id(number.to_string());
-            engine.forward(conn, &operator_session(core, conn), entry.with_content(&signed), step);
+            let entry = Message::entry("", &signed).with_id(number.to_string());
+            engine.forward(conn, &operator_session(core, conn), entry, step);
             number
         }
         Some((_, Stage::Applied(Some(denial), name))) => {
-            let refusal = denial.to_error(&message_id, msg);
+            let refusal = denial.of(msg);
             refusals.note(&asked, rejection(&refusal, &name), step.wall_ms);
-            return Err(refusal.into());
+            return Err(refusal);
         }
         Some((_, Stage::Applied(None, _))) => {
-            let ended = || text!("the login has ended already").refusal(refused).into();
+            let ended = || Refusal::not_allowed(text!("the login has ended already"));
             return grant(&engine.storage, core, request, &asked).ok_or_else(ended);
         }
     };
     let attempt = Attempt { number, request: key, stage: Stage::Waiting };
     engine.services.sign_on.by_conn.insert(conn, attempt);
-    Err(Blocked::WaitForAnswer(failed("the sign-on takes too long".into()), WAIT_MAX))
+    Err(Refusal::not_ready("the sign-on takes too long").after(Wait::Answer(WAIT_MAX)))
 }
 
 /// The id under which the servers know the token of `asked`.
@@ -222,15 +220,23 @@ fn token_id(asked: &SignOn) -> Option<TokenId> {
 }
 
 /// Answers with the token of `asked`, if an account has it.
-fn grant(storage: &ReplicatedStorage, core: &Core, request: Request, asked: &SignOn) -> Option<()> {
+fn grant(
+    storage: &ReplicatedStorage,
+    core: &Core,
+    request: Incoming,
+    asked: &SignOn,
+) -> Option<()> {
     let name =
         storage.people.signed_on_with(token_id(asked)?, token_time_ms(storage, request.step))?;
     let token = asked.token()?.reveal();
-    request.reply(core, &json!({ "kind": "granted", "name": name, "token": token }));
+    request.reply(
+        core,
+        Event::Login(LoginAnswer::Granted { name: name.clone(), token: token.into() }),
+    );
     Some(())
 }
 
-fn rejection(refusal: &RefusedRequest, who: &str) -> Rejection {
+fn rejection(refusal: &Refusal, who: &str) -> Rejection {
     Rejection { found: format!("Who: {who:?}."), ..refusal.to_string().into() }
 }
 
@@ -238,32 +244,30 @@ fn rejection(refusal: &RefusedRequest, who: &str) -> Rejection {
 fn admit(
     engine: &mut LogEngine,
     core: &Core,
-    request: Request,
+    request: Incoming,
     asked: &SignOn,
     identity: Identity,
-) -> Result<SignedOn, Blocked> {
-    let (Request { msg, step, .. }, token) = (request, token_id(asked));
+) -> Result<SignedOn, Refusal> {
+    let (Incoming { msg, step, .. }, token) = (request, token_id(asked));
     let SignOns { choosing, refusals, .. } = &mut engine.services.sign_on;
     let who =
         if identity.is_nameless { &*identity.subject.id } else { &*identity.name }.to_string();
     let links = matches!(asked, SignOn::Finish { link: Some(_), .. });
     let signed = match name_for(&engine.storage, core, asked, &identity) {
         _ if !links && engine.storage.people.was_removed(&identity.subject) => Err(REMOVED.of(msg)),
-        Ok(name) => {
-            entry_of(&engine.storage, core, msg, asked.clone(), Identity { name, ..identity })
-        }
+        Ok(name) => entry_of(&engine.storage, core, asked.clone(), Identity { name, ..identity }),
         Err(needed) => {
-            let reason = format!("{}; sign on in a browser first, and choose a name", needed[1]);
-            let error = RequestError::NotAllowed { message_id: msg.message_id.clone(), reason };
+            let reason = format!("{needed}; sign on in a browser first, and choose a name");
+            let error = Refusal::not_allowed(reason);
             if matches!(asked, SignOn::Finish { .. }) {
                 choosing.begin(token, identity, step.now);
-                return Err(Blocked::RefuseAs(error, needed));
+                return Err(Refusal::new(Code::NameNeeded, Sentence::fixed(needed)));
             }
-            Err(error.into())
+            Err(error)
         }
     };
     choosing.end(token);
-    Ok(signed.inspect_err(|error| refusals.note(asked, rejection(error, &who), step.wall_ms))?)
+    signed.inspect_err(|error| refusals.note(asked, rejection(error, &who), step.wall_ms))
 }
 
 /// The name of the account of `identity`. If a present account has the provider's name, it may be this person's, so there is no choice.
@@ -297,17 +301,17 @@ fn name_for(
 fn entry_of(
     storage: &ReplicatedStorage,
     core: &Core,
-    msg: &Message,
     asked: SignOn,
     identity: Identity,
-) -> Result<SignedOn, RefusedRequest> {
-    let token = token_id(&asked).ok_or_else(|| invalid(msg, "it asks for no token"))?;
+) -> Result<SignedOn, Refusal> {
+    let token = token_id(&asked).ok_or_else(|| Refusal::invalid("it asks for no token"))?;
     let mut signed =
         SignedOn { identity, token, source: Source::Jwt, device: String::new(), link: None };
     if let SignOn::Finish { device, link, .. } = asked {
         (signed.source, signed.device) = (Source::Browser, device_name(&device));
         if let Some((name, proof)) = link {
-            let proof = Token::parse(&proof).ok_or_else(|| invalid(msg, "link has no token"))?;
+            let proof =
+                Token::parse(&proof).ok_or_else(|| Refusal::invalid("link has no token"))?;
             let now_ms = storage.log_time_ms();
             let invites = |account: &Account| account.token(&proof.id(), now_ms) == Some(true);
             let is_invitation = storage.account(&name).is_some_and(invites);
@@ -321,7 +325,7 @@ fn entry_of(
         && storage.people.name_of_subject(&signed.identity.subject).is_none()
     {
         let text = text!("there are {count} accounts", count = most);
-        return Err(RefusedRequest::limit(&msg.message_id, text, "--accounts-max"));
+        return Err(Refusal::limit_of(text, "--accounts-max"));
     }
     Ok(signed)
 }

@@ -5,19 +5,21 @@ use super::word_list::{self, WORD_LISTS};
 use super::{
     Rules, choices, cluster_of, consequences, follow, overruled, push, report, room_list, values_of,
 };
-use crate::domain::content::ancestry::copies::CopyRank;
-use crate::domain::content::plan::Intent;
-use crate::domain::content::settings::{
-    Checked, NONE, RETENTION, SettingsAnswer, SettingsRequest, Text, Values, is_of_logins,
-    is_of_one_chat, is_of_provider, is_of_stores,
-};
+use crate::domain::ClusterId;
+use crate::domain::SecretText;
 use crate::domain::input::{keyword, trim};
 use crate::domain::plural::counted;
-use crate::domain::request_checks::{check_id, parse};
-use crate::domain::{ClusterId, Content, Kind, Message, RequestError};
+use crate::protocol::checks::check_id;
+use crate::protocol::content::ancestry::copies::CopyRank;
+use crate::protocol::content::plan::Intent;
+use crate::protocol::content::settings::{
+    Checked, NONE, RETENTION, SettingsAnswer, SettingsRequest, Values, is_of_logins,
+    is_of_one_chat, is_of_provider, is_of_stores,
+};
+use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::retention::end_by_setting;
 use crate::server::chat_state::settings::{Choice, Choices, SettingsEntry};
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::commands::{Handler, PLAIN};
 use crate::server::replicated_log::pipeline::Answer;
@@ -29,12 +31,8 @@ const LOGINS_BYTES_MAX: usize = 4096;
 /// The most trials that a server remembers.
 const TRIALS_MAX: usize = 8;
 
-pub(crate) const HANDLER: Handler = Handler {
-    request,
-    tell: |engine, core, done| follow(engine, core, done.step),
-    answer,
-    ..PLAIN
-};
+pub(crate) const HANDLER: Handler =
+    Handler { tell: |engine, core, done| follow(engine, core, done.step), answer, ..PLAIN };
 
 /// A check that a thread makes, because it reaches a place or the provider.
 #[derive(Clone, Debug)]
@@ -72,17 +70,17 @@ impl Tried {
 
 const SPARES_IMPORTED: &str = "Messages that were imported, or have moved here, stay for now: their age counts from their import, or from their move.";
 
-fn refusal(msg: &Message, reason: String) -> RequestError {
-    RequestError::ChangeRefused { message_id: msg.message_id.clone(), reason, later: false }
-}
-
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, msg, step, .. } = request;
+pub(crate) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    asked: SettingsRequest,
+) -> Handled {
+    let Incoming { conn, msg, step, .. } = request;
     let session = &core.author_of(request)?;
-    let asked =
-        if msg.content == Content::Empty { SettingsRequest::default() } else { parse(msg)? };
+
     if asked.values.is_empty() && (!asked.check || asked.backups_of.is_none()) {
-        request.reply(core, &SettingsAnswer::Report(report(engine, core)));
+        request.reply(core, Event::Settings(SettingsAnswer::Report(report(engine, core)).into()));
         return Ok(());
     }
     check_id(msg)?;
@@ -91,30 +89,30 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     if push::missing_choice(engine, core).is_some()
         && engine.log.leader().as_ref() == Some(&core.server_id)
     {
-        request.reply(core, &SettingsAnswer::Working);
+        request.reply(core, Event::Settings(SettingsAnswer::Working.into()));
         return Ok(());
     }
     follow(engine, core, step);
     let mut checked = Checked { version: engine.storage.settings.version(), ..Checked::default() };
-    let refuse = |reason| refusal(msg, reason);
-    let chosen = choose(engine, core, request, &asked, &mut checked).map_err(refuse)?;
+
+    let chosen = choose(engine, core, request, &asked, &mut checked).map_err(Refusal::no_change)?;
     let mut all = choices(engine);
     all.extend(chosen.clone());
     let values = values_of(all, cluster_of(engine, core));
-    compare(engine, core, &values, &mut checked).map_err(refuse)?;
+    compare(engine, core, &values, &mut checked).map_err(Refusal::no_change)?;
     let trials = &mut engine.services.settings.trials;
     let Some(outcome) = outcome_of(trials, &asked, &values, &checked.changes) else {
-        request.reply(core, &SettingsAnswer::Working);
+        request.reply(core, Event::Settings(SettingsAnswer::Working.into()));
         return Ok(());
     };
-    outcome.map_err(refuse)?.add_to(&mut checked);
+    outcome.map_err(Refusal::no_change)?.add_to(&mut checked);
     if asked.check {
         if let Some(from) =
             asked.count_from.filter(|_| RETENTION.iter().any(|it| chosen.contains_key(*it)))
         {
             count_deletions(engine, core, (&chosen, &values), (&from, step), &mut checked);
         }
-        request.reply(core, &SettingsAnswer::Checked(checked));
+        request.reply(core, Event::Settings(SettingsAnswer::Checked(checked).into()));
         return Ok(());
     }
     if let Some(original) = taken_over_by(&asked, engine, core) {
@@ -124,7 +122,7 @@ fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled
     }
     let entry =
         SettingsEntry { version: asked.version.unwrap_or(checked.version), choices: chosen };
-    let request = Request { session, ..request };
+    let request = Incoming { session, ..request };
     engine.submit_change(core, request, session, request.entry(&entry))
 }
 
@@ -138,7 +136,10 @@ fn count_deletions(
 ) {
     let mut remaining = engine.storage.settings.retentions.clone();
     for (name, choice) in chosen {
-        choice.text.iter().for_each(|Text(value)| end_by_setting(&mut remaining, name, value));
+        choice
+            .text
+            .iter()
+            .for_each(|SecretText(value)| end_by_setting(&mut remaining, name, value));
     }
     let old = Policy::current(engine, core);
     let new = Policy::planned(engine, core, values, &remaining);
@@ -164,7 +165,7 @@ fn taken_over_by(asked: &SettingsRequest, engine: &LogEngine, core: &Core) -> Op
         report(engine, core).rows.into_iter().filter(|row| is_of_one_chat(&row.name));
     inherited.find_map(|row| {
         let (value, original) = row.waits?;
-        (asked.values.get(&row.name) == Some(&Some(Text(value)))).then_some(original)
+        (asked.values.get(&row.name) == Some(&Some(SecretText(value)))).then_some(original)
     })
 }
 
@@ -172,7 +173,7 @@ fn taken_over_by(asked: &SettingsRequest, engine: &LogEngine, core: &Core) -> Op
 fn choose(
     engine: &LogEngine,
     core: &Core,
-    request: Request,
+    request: Incoming,
     asked: &SettingsRequest,
     checked: &mut Checked,
 ) -> Result<Choices, String> {
@@ -182,7 +183,7 @@ fn choose(
     let present = settings.effective(core, &settings.values);
     // The groups of one provider mean nothing at another.
     let has_new_provider = asked.values.get("oidc-issuer").is_some_and(|issuer| {
-        issuer.as_ref().map(|Text(issuer)| trim(issuer))
+        issuer.as_ref().map(|SecretText(issuer)| trim(issuer))
             != present.get("oidc-issuer").map(|text| &*text.0)
     });
     for (name, typed) in &asked.values {
@@ -191,7 +192,7 @@ fn choose(
                 "the chat has no setting {name:?}; roundtable settings lists them"
             ));
         };
-        let read = |Text(typed): &Text| {
+        let read = |SecretText(typed): &SecretText| {
             let is_by_item = asked.of.is_none()
                 && !trim(typed).is_empty()
                 && keyword(typed) != NONE
@@ -212,7 +213,7 @@ fn choose(
                 let outside = core.settings.outside.as_ref();
                 outside.map_or(Ok(text.into()), |outside| outside.tidy(name, text))
             };
-            tidy((name, default), &whole, outside).map(Text)
+            tidy((name, default), &whole, outside).map(SecretText)
         };
         let text = typed.as_ref().map(read).transpose()?;
         let is_place = is_of_one_chat(name) && text.as_ref().is_some_and(|it| it.0 != NONE);
@@ -297,10 +298,9 @@ fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step)
     let Answer { conn, entry, applied } = answer;
     if applied.refusal().is_some() {
         let reason = "the settings were changed meanwhile; look at them, and repeat the command";
-        core.refuse(*conn, refusal(entry, reason.into()), step);
+        core.refuse(*conn, &entry.message_id, &Refusal::no_change(reason), step);
         return;
     }
-    let msg = Message::of(Kind::Settings, core.server_id.as_str()).with_id(&entry.message_id);
     let told = SettingsAnswer::Report(report(engine, core));
-    step.cm.send_to_conn(*conn, &msg.with_content(&told).to_frame());
+    core.answer(*conn, &entry.message_id, Event::Settings(told.into()), step);
 }

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::{Rules, word_list};
-use crate::domain::content::login::Passwords;
-use crate::domain::content::settings::{Checked, NONE, Values};
 use crate::domain::plural::counted;
+use crate::protocol::content::login::Passwords;
+use crate::protocol::content::settings::{Checked, NONE, Values};
 use crate::server::settings::Retain;
 
 /// Compares all old values with all new ones. Returns a sentence if the change has a consequence.
@@ -135,7 +135,7 @@ fn widens_sign_on(_: &Values, new: &Values) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::settings::Text;
+    use crate::domain::SecretText;
 
     #[test]
     fn each_setting_has_a_row() {
@@ -147,8 +147,8 @@ mod tests {
     #[test]
     fn the_end_of_backups_needs_consent() {
         let doubts = |old: &str, new: &str| {
-            let [old, new] =
-                [old, new].map(|text| Values::from([("backup-to".into(), Text(text.into()))]));
+            let [old, new] = [old, new]
+                .map(|text| Values::from([("backup-to".into(), SecretText(text.into()))]));
             let mut checked = Checked { changes: vec!["backup-to".into()], ..Checked::default() };
             add(&old, &new, &mut checked).unwrap();
             checked.doubts.len()

@@ -3,10 +3,12 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use crate::domain::content::mail::{Email, Encryption, MailSettings, SmtpServer};
-use crate::domain::content::settings::{NONE, Text};
+use crate::domain::SecretText;
+use crate::domain::email::Email;
 use crate::domain::input::address::TypedAddress;
 use crate::domain::input::{has_unit_m, keyword, trim};
+use crate::protocol::content::mail::{Encryption, MailSettings, SmtpServer};
+use crate::protocol::content::settings::NONE;
 use crate::server::settings::{Retain, parse_age};
 
 const AFTER: Duration = Duration::from_mins(15);
@@ -18,7 +20,7 @@ const BYTES_MAX: usize = 1024;
 pub(super) struct MailRules {
     server: Option<SmtpServer>,
     user: Option<String>,
-    password: Option<Text>,
+    password: Option<SecretText>,
     from: Option<Email>,
     after: Option<Duration>,
 }
@@ -56,7 +58,7 @@ impl MailRules {
             "smtp-password-file" if text.contains('\n') => {
                 return Err("has several lines; it must have the password alone".into());
             }
-            "smtp-password-file" => self.password = given.map(|it| Text(it.into())),
+            "smtp-password-file" => self.password = given.map(|it| SecretText(it.into())),
             "mail-from" => self.from = given.map(Email::parse).transpose()?,
             // Nobody means months here.
             "mail-after" if has_unit_m(text) => {

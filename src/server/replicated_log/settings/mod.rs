@@ -12,12 +12,14 @@
 use std::collections::BTreeMap;
 
 use super::{LogEngine, refuse_all, sites};
-use crate::domain::content::mail::MailSettings;
-use crate::domain::content::settings::{
-    NONE, PUSH, RETENTION, Report, Row, Source, Text, Values, is_chat_wide_flag, is_of_provider,
+use crate::domain::SecretText;
+use crate::domain::{ClusterId, Index, NodeId};
+use crate::protocol::content::mail::MailSettings;
+use crate::protocol::content::settings::{
+    NONE, PUSH, RETENTION, Report, Row, Source, Values, is_chat_wide_flag, is_of_provider,
     is_of_stores, is_secret, part_of,
 };
-use crate::domain::{ClusterId, Index, Kind, Message, NodeId};
+use crate::protocol::{PeerMessage, RecordType};
 use crate::server::chat_state::settings::Choices;
 use crate::server::core::Core;
 use crate::server::step::Step;
@@ -33,7 +35,7 @@ mod rules;
 pub(crate) mod table;
 mod word_list;
 
-pub(super) use change::HANDLER;
+pub(super) use change::{HANDLER, request};
 pub(crate) use change::{Trial, Tried};
 pub(crate) use rules::Rules;
 
@@ -126,7 +128,8 @@ pub(crate) fn follow(engine: &mut LogEngine, core: &mut Core, step: &Step) {
 /// Whether the log may have a change up to the index `end` that this server has not applied.
 pub(crate) fn may_be_outdated(engine: &LogEngine, end: Index) -> bool {
     let (applied, end) = (engine.storage.applied(), end.min(engine.log.last()));
-    let may_change = |seq| engine.log.log().read(seq).is_none_or(|it| it.kind() == Kind::Settings);
+    let may_change =
+        |seq| engine.log.log().read(seq).is_none_or(|it| it.record_type() == RecordType::Settings);
     end.saturating_sub(applied) > SEARCHED_MAX || (applied + 1..=end).any(may_change)
 }
 
@@ -146,13 +149,12 @@ pub(super) fn meet(engine: &mut LogEngine, core: &Core, id: &NodeId, step: &Step
     let mut own = Values::new();
     for [name, value, default] in limits {
         if name == "backup-to" && default != NONE {
-            own.insert(LOCAL_BACKUPS.into(), Text(default));
+            own.insert(LOCAL_BACKUPS.into(), SecretText(default));
         }
-        own.insert(name, Text(value));
+        own.insert(name, SecretText(value));
     }
     if !own.is_empty() {
-        let msg = Message::of(Kind::Settings, core.server_id.as_str());
-        step.cm.send_to_node(id, &msg.with_content(&own));
+        step.cm.send_to_node(id, &core.to_peer(PeerMessage::Settings(own)));
     }
 }
 
@@ -273,8 +275,8 @@ pub(super) fn describe(engine: &LogEngine, core: &Core) -> Option<Report> {
 }
 
 impl InForce {
-    pub(super) fn hear(&mut self, from: &NodeId, msg: &Message) {
-        self.heard.insert(from.clone(), msg.content.parse().unwrap_or_default());
+    pub(super) fn hear(&mut self, from: &NodeId, values: Values) {
+        self.heard.insert(from.clone(), values);
     }
 
     /// The values for the provider, unless the threads use them already.
@@ -294,7 +296,7 @@ impl InForce {
         let given = self.rows(core).into_iter();
         let given =
             given.filter(|[name, own, default]| own != default && !self.values.contains_key(name));
-        given.map(|[name, own, _]| (name, Text(own))).collect()
+        given.map(|[name, own, _]| (name, SecretText(own))).collect()
     }
 
     /// The chat-wide flags that this machine has been given, without secrets, and the rooms that a restore must spare.
@@ -303,7 +305,7 @@ impl InForce {
         rows.retain(|[name, own, default]| {
             own != default && (is_chat_wide_flag(name) || name == "retain-room") && !is_secret(name)
         });
-        rows.into_iter().map(|[name, own, _]| (name, Text(own))).collect()
+        rows.into_iter().map(|[name, own, _]| (name, SecretText(own))).collect()
     }
 
     /// `None` if the chat sends no mail. The error says what this server lacks for it.
@@ -331,7 +333,7 @@ impl InForce {
     /// All values on this server, if the chat had these `values`.
     fn effective(&self, core: &Core, values: &Values) -> Values {
         let mut all: Values =
-            self.rows(core).into_iter().map(|[name, own, _]| (name, Text(own))).collect();
+            self.rows(core).into_iter().map(|[name, own, _]| (name, SecretText(own))).collect();
         all.extend(values.clone());
         all
     }

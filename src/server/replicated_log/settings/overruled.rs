@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use super::{LogEngine, Rules, sites};
-use crate::domain::content::settings::{NONE, Values, is_of_provider};
 use crate::domain::input::{count, size};
+use crate::protocol::content::settings::{NONE, Values, is_of_provider};
 use crate::server::core::Core;
 
 /// For each overruled setting, why it is not in force, if the chat had these `values`. A default is nobody's choice, and is left out.
@@ -65,14 +65,15 @@ fn reason(name: &str, all: &Values) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::content::settings::Text;
+    use crate::domain::SecretText;
 
     /// The reason for the first of the `settings`, such as `registration=open passwords=no`.
     fn reason_in(settings: &str) -> Option<String> {
         let defaults = Rules::default().texts().into_iter();
-        let mut all: Values = defaults.map(|(name, text)| (name.into(), Text(text))).collect();
+        let mut all: Values =
+            defaults.map(|(name, text)| (name.into(), SecretText(text))).collect();
         let given = settings.split(' ').filter_map(|setting| setting.split_once('='));
-        all.extend(given.map(|(name, text)| (name.into(), Text(text.into()))));
+        all.extend(given.map(|(name, text)| (name.into(), SecretText(text.into()))));
         reason(settings.split('=').next().unwrap(), &all)
     }
 

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::{Rules, values_of};
-use crate::domain::content::settings::{Text, Values};
+use crate::domain::SecretText;
+use crate::protocol::content::settings::Values;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::settings::{Retain, RoomAge};
 
@@ -20,7 +21,7 @@ pub(crate) fn added_protections(earlier: &ReplicatedStorage, later: &ReplicatedS
     for (name, strict, stricter) in STRICT {
         let [before, after] = [&old, &new].map(|values| values.get(name).map(|text| &*text.0));
         if after == Some(strict) && before != after && before != Some(stricter) {
-            kept.insert(name.into(), Text(strict.into()));
+            kept.insert(name.into(), SecretText(strict.into()));
         }
     }
     let [old, new] = [old, new].map(|values| Rules::default().with(&values));
@@ -47,6 +48,6 @@ pub(crate) fn added_protections(earlier: &ReplicatedStorage, later: &ReplicatedS
         }
     }
     let changed = longer.texts().into_iter().zip(old.texts()).filter(|(new, old)| new != old);
-    kept.extend(changed.map(|((name, text), _)| (name.into(), Text(text))));
+    kept.extend(changed.map(|((name, text), _)| (name.into(), SecretText(text))));
     kept
 }

@@ -3,8 +3,10 @@
 //! Push needs no setup, so most backups have no choice that names their cluster. The server that has restored the backup appends that choice.
 
 use super::{LogEngine, cluster_of};
-use crate::domain::content::settings::{PUSH, Text};
-use crate::domain::{ClusterId, Kind, Message};
+use crate::domain::ClusterId;
+use crate::domain::SecretText;
+use crate::protocol::Message;
+use crate::protocol::content::settings::PUSH;
 use crate::server::chat_state::settings::{Choice, SettingsEntry};
 use crate::server::core::Core;
 use crate::server::step::Step;
@@ -18,7 +20,7 @@ pub(super) fn missing_choice(engine: &LogEngine, core: &Core) -> Option<Choice> 
         && engine.storage.pushes.subscribed.range(..=original.last).next().is_some();
     is_missing.then(|| Choice {
         stamp: original.restored_ms,
-        text: Some(Text("yes".into())),
+        text: Some(SecretText("yes".into())),
         of: Some(original.cluster),
     })
 }
@@ -43,9 +45,7 @@ pub(crate) fn append_missing_choice(engine: &mut LogEngine, core: &Core, step: &
             version: engine.storage.settings.version(),
             choices: [(PUSH.into(), choice)].into(),
         };
-        let entry = Message::of(Kind::Settings, "")
-            .with_id(format!("push-{}", engine.log.last()))
-            .with_content(&change);
+        let entry = Message::entry("", &change).with_id(format!("push-{}", engine.log.last()));
         engine.appender().append_own(Message { session: Some("operator".into()), ..entry }, step);
     }
 }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::{LogEngine, Rules, keepers, sites};
-use crate::domain::content::resolve::{Prefer, Sought};
-use crate::domain::content::settings::NONE;
 use crate::domain::ids::Name;
 use crate::domain::input::{keyword, name, trim};
-use crate::server::core::{Core, Request};
+use crate::protocol::content::resolve::{Prefer, Sought};
+use crate::protocol::content::settings::NONE;
+use crate::server::core::{Core, Incoming};
 use crate::server::replicated_log::queries::names::{exists, meaning};
 use crate::server::settings::RoomAge;
 
@@ -19,7 +19,7 @@ const DEFAULT: &str = "default";
 pub(super) fn changed(
     engine: &LogEngine,
     core: &Core,
-    request: Request,
+    request: Incoming,
     typed: &str,
     doubts: &mut Vec<String>,
 ) -> Result<String, String> {

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use super::mail::MailRules;
 use super::table::SETTINGS;
-use crate::domain::content::login::Passwords;
-use crate::domain::content::mail::MailSettings;
-use crate::domain::content::settings::Values;
 use crate::domain::excluded::Excluded;
+use crate::protocol::content::login::Passwords;
+use crate::protocol::content::mail::MailSettings;
+use crate::protocol::content::settings::Values;
 use crate::server::core::Core;
 use crate::server::settings::{
     Admission, ClientLimits, ERASE_WITHIN, FILE_BYTES_MAX, FILE_QUOTA, Retain, RoomAge,

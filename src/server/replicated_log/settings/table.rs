@@ -5,9 +5,9 @@
 
 use super::Rules;
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::settings::{NONE, WORDS_FOR_NONE, is_secret};
 use crate::domain::input::address::{contact, web_url};
 use crate::domain::input::{count, keyword, size, trim, yes_or_no};
+use crate::protocol::content::settings::{NONE, WORDS_FOR_NONE, is_secret};
 use crate::server::settings::{Retain, RoomAge, parse_age};
 
 /// One row of [`SETTINGS`].

@@ -1,9 +1,9 @@
 //! The settings that are lists of words change by item: `design` adds that item, and `design:remove` removes it.
 
-use crate::domain::content::settings::NONE;
 use crate::domain::excluded::Excluded;
 use crate::domain::input::trim;
 use crate::domain::provider::{is_same_group, rejoin_groups};
+use crate::protocol::content::settings::NONE;
 
 /// These settings. `retain-room` has [its own items](super::room_list).
 pub(super) const WORD_LISTS: [&str; 4] =

@@ -10,7 +10,7 @@ use super::leader::Context;
 use super::link::Packet;
 use super::mesh::Mesh;
 use crate::domain::ServerState;
-use crate::domain::content::bots::{CommandStep, Invocation, Trigger};
+use crate::protocol::content::bots::{CommandStep, Invocation, Trigger};
 use crate::server::chat_state::sites::directory::Class;
 use crate::server::chat_state::store::Read;
 use crate::server::replicated_log::commands::bot_relay::{ANSWER_WITHIN, Relay};

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use super::{Answer, Handler, LogEngine, PLAIN};
-use crate::domain::content::sites::Waiting;
-use crate::domain::refusal_text::text;
-use crate::domain::stamped_chat::push_entry;
-use crate::domain::{Cause, Kind, Message, RefusedRequest, RequestError};
+use crate::domain::sentence::text;
+use crate::protocol::content::sites::Waiting;
+use crate::protocol::stamped_chat::push_entry;
+use crate::protocol::{Cause, Entry, Event, OptIn, Refusal};
+use crate::server::chat_state::Effect;
 use crate::server::chat_state::sites::directory::Class;
 use crate::server::chat_state::sites::{Notice, Stamp};
-use crate::server::chat_state::{Decoded, Effect};
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::replicated_log::commands::{handler_after, handler_of};
 use crate::server::replicated_log::notices;
 use crate::server::replicated_log::pipeline::Committed;
@@ -41,11 +41,11 @@ fn wait(engine: &mut LogEngine, core: &mut Core, answer: &Answer, _: &Step) {
 /// If `request` repeats an entry of the outbox, its client gets the outcome of that entry. Returns whether it does.
 ///
 /// The sender may have lost the room since the first attempt, which also ends its connection. A refusal would deny a change that the home makes.
-pub(crate) fn answer_repeat(engine: &mut LogEngine, core: &mut Core, request: Request) -> bool {
-    let Request { conn, session, msg, step, .. } = request;
-    let is_repeated = |entry: &Decoded| {
+pub(crate) fn answer_repeat(engine: &mut LogEngine, core: &mut Core, request: Incoming) -> bool {
+    let Incoming { conn, session, msg, step, .. } = request;
+    let is_repeated = |entry: &Entry| {
         entry.duplicate_key() == Some((session, &msg.message_id))
-            && (entry.kind(), &entry.room_id) == (msg.kind(), &msg.room_id)
+            && (entry.type_name(), &entry.room_id) == (msg.type_name(), &msg.room_id)
     };
     let queued = engine.storage.sites.outbox().queues.values().flatten();
     let mut queued = queued.map(|(number, (entry, _))| (entry, Effect::Deferred(*number)));
@@ -75,18 +75,16 @@ pub(super) fn tell_waiting(engine: &mut LogEngine, core: &mut Core, step: &Step)
             let patience_ms =
                 if notices::is_visitor(core, *conn) { PATIENCE_MS } else { MEMBER_PATIENCE_MS };
             let is_late = entry.timestamp < Some(step.wall_ms.saturating_sub(patience_ms));
-            if notices::accepts(core, *conn, Kind::Site) && (is_cut || is_late) {
-                let notice =
-                    Message::of(Kind::Site, core.server_id.as_str()).with_id(&entry.message_id);
-                step.cm.send_to_conn(*conn, &notice.with_content(&waiting).to_frame());
+            if notices::accepts(core, *conn, OptIn::Site) && (is_cut || is_late) {
+                core.answer(*conn, &entry.message_id, Event::Waiting(waiting.clone()), step);
             } else if entry.sender_id.is_empty() && is_cut {
                 let reason = format!(
                     "{}; if the change removes a right, this site enforces that already",
                     waiting.reason()
                 );
-                let message_id = entry.message_id.clone();
-                let error = RequestError::ChangeRefused { message_id, reason, later: false };
-                core.refuse(*conn, error.because(Cause::Sites), step);
+
+                let error = Refusal::no_change(reason);
+                core.refuse(*conn, &entry.message_id, &error.because(Cause::Sites), step);
             } else {
                 return false;
             }
@@ -123,7 +121,7 @@ pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed
                         .unwrap_or_default(),
                 );
                 if let Some(frames) = done.frames_for_room(engine, core) {
-                    frames.push(|out| push_entry(&entry, entry.timestamp, out));
+                    frames.push(|out| push_entry(&entry, entry.post(), entry.timestamp, out));
                 }
             }
             Notice::Finished(number, entry, effect) => {
@@ -133,7 +131,7 @@ pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed
                 engine.end_invalid_sessions(core, step);
                 keep_while_used(&engine.storage, core, &room_id);
             }
-            Notice::AskAgain(kind) => notices::ask_all_again(core, kind, step),
+            Notice::AskAgain(changed) => notices::ask_all_again(core, changed, step),
         }
     }
 }
@@ -141,7 +139,7 @@ pub(super) fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed
 fn finish(
     engine: &mut LogEngine,
     done: &mut Committed,
-    (number, entry): (Stamp, &Decoded),
+    (number, entry): (Stamp, &Entry),
     applied: Effect,
 ) {
     for Answer { conn, entry: own, .. } in
@@ -149,14 +147,13 @@ fn finish(
     {
         done.answer_too(Answer { conn, entry: own.at(entry.seq, own.timestamp), applied });
     }
-    if entry.kind() != Kind::Chat && !entry.room_id.is_empty() {
+    if !entry.is_chat() && !entry.room_id.is_empty() {
         let finished = &mut engine.services.sites.finished;
         finished.push_front((entry.clone(), applied));
         finished.truncate(FINISHED_MAX);
     }
     // The leader drops the repeat of a message that is stored by now.
-    let stored =
-        entry.duplicate_key().filter(|_| entry.kind() == Kind::Chat && applied.refusal().is_none());
+    let stored = entry.duplicate_key().filter(|_| entry.is_chat() && applied.refusal().is_none());
     if let Some(repeat) = stored.and_then(|(session, id)| engine.forwards.done(session, id)) {
         done.answer_too(Answer { conn: repeat.conn, entry: entry.clone(), applied });
     }
@@ -171,7 +168,7 @@ pub(crate) fn after_snapshot(engine: &mut LogEngine, core: &mut Core, step: &Ste
 }
 
 /// Refuses the login to an account of another site, and says where that is.
-pub(crate) fn must_be_at_home(engine: &LogEngine, Request { user, msg, .. }: Request) -> Handled {
+pub(crate) fn must_be_at_home(engine: &LogEngine, Incoming { user, .. }: Incoming) -> Handled {
     if !engine.storage.sites.is_elsewhere(user) || engine.storage.account(user).is_none() {
         return Ok(());
     }
@@ -180,7 +177,7 @@ pub(crate) fn must_be_at_home(engine: &LogEngine, Request { user, msg, .. }: Req
     let site_url: Option<Box<str>> = directory.site(home).map(|site| site.url.as_str().into());
     let remedy = site_url.as_ref().map_or_default(|url| format!("; log in at {url}"));
     let reason = format!("the account {user} belongs to the site {home}{remedy}");
-    let error = RequestError::NotAllowed { message_id: msg.message_id.clone(), reason };
+    let error = Refusal::not_allowed(reason);
     let text = if let Some(url) = &site_url {
         text!(
             "the account {user} belongs to the site {site}; log in at {url}",
@@ -191,5 +188,5 @@ pub(crate) fn must_be_at_home(engine: &LogEngine, Request { user, msg, .. }: Req
     } else {
         text!("the account {user} belongs to the site {site}", user, site = home)
     };
-    Err(RefusedRequest { site_url, ..error.because(Cause::AccountElsewhere).saying(text) }.into())
+    Err(Refusal { site_url, ..error.because(Cause::AccountElsewhere).saying(text) })
 }

@@ -10,27 +10,13 @@
 
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use serde::{Deserialize, Serialize};
-
 use super::leader::Context;
 use super::link::{Link, Packet};
 use super::mesh::{Mesh, hello};
+pub(crate) use crate::protocol::sites::packets::Relayed;
 
 /// The most packets on their way. That limits what waits at the third site if its other line is slower.
 const WINDOW: u64 = 32;
-
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Relayed {
-    from: String,
-    to: String,
-    /// Tells it from earlier detours.
-    id: u64,
-    /// 0 for the packet that asks for the link.
-    number: u64,
-    /// How many packets the sender has received.
-    received: u64,
-    packet: Packet,
-}
 
 #[derive(Debug, Default)]
 pub(super) struct Detour {

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use super::leader::Context;
-use super::link::{Envelope, Packet};
+use super::link::Packet;
 use super::mesh::Mesh;
 use super::{LogEngine, as_leader};
-use crate::domain::content::Typing;
-use crate::domain::content::sites::LinkStatus;
-use crate::domain::{Kind, Message};
+use crate::protocol::content::Typing;
+use crate::protocol::content::sites::LinkStatus;
+use crate::protocol::{Message, PeerMessage};
 use crate::server::chat_state::sites::directory::Class;
 use crate::server::core::Core;
 use crate::server::replicated_log::upkeep::is_due;
@@ -48,43 +48,43 @@ pub(super) fn pass_on(packet: Packet, cx: &mut Context) {
     let msg = match packet {
         Packet::Typing { user, room_id, thread } => {
             let Ok(root) = cx.storage().stamps().index_of(&room_id, thread) else { return };
-            let notice = Message::of(Kind::Typing, user)
-                .in_room(room_id)
-                .with_content(&Typing { thread: (thread > 0).then_some(root) });
+            let notice = Message::new(user, Typing { thread: (thread > 0).then_some(root) })
+                .in_room(room_id);
             cx.engine.show_typing(cx.core, &notice, cx.step);
-            notice
+            notice.map(PeerMessage::Typing)
         }
         packet => {
-            let msg = packet.into_message();
-            hear(cx.engine, cx.core, ("", &msg), cx.step);
-            msg
+            hear(cx.engine, cx.core, &packet, cx.step);
+            packet.into_message()
         }
     };
     cx.step.cm.broadcast_to_all(&msg);
 }
 
-/// Takes the hint in `msg`, which comes from this site: a TYPING of `user`, or a SITE of the leader.
-pub(crate) fn hear(
+/// Leader: passes the `notice` of a user who types here on to the other sites.
+pub(crate) fn pass_typing_on(
     engine: &mut LogEngine,
     core: &mut Core,
-    (user, msg): (&str, &Message),
+    notice: &Message<Typing>,
     step: &Step,
 ) {
-    if msg.kind() == Kind::Typing {
-        as_leader(engine, core, step, |leader, cx| send_typing(user, msg, &leader.mesh, cx));
-        return;
-    }
-    match msg.content.parse().map(|it: Envelope| it.packet) {
-        Ok(Packet::Report(report)) => engine.services.sites.report = report,
-        Ok(Packet::Online(site, users)) => {
-            core.presence.elsewhere.note(site, users, step.now + 2 * REPEAT);
+    as_leader(engine, core, step, |leader, cx| send_typing(notice, &leader.mesh, cx));
+}
+
+/// Takes a hint that the leader has heard from other sites.
+pub(crate) fn hear(engine: &mut LogEngine, core: &mut Core, packet: &Packet, step: &Step) {
+    match packet {
+        Packet::Report(report) => engine.services.sites.report.clone_from(report),
+        Packet::Online(site, users) => {
+            core.presence.elsewhere.note(site.clone(), users.clone(), step.now + 2 * REPEAT);
         }
         _ => {}
     }
 }
 
-fn send_typing(user: &str, msg: &Message, mesh: &Mesh, cx: &Context) -> Option<()> {
-    let (Typing { thread }, room) = (msg.content.parse().ok()?, Class::Rows.of(&msg.room_id));
+fn send_typing(notice: &Message<Typing>, mesh: &Mesh, cx: &Context) -> Option<()> {
+    let (user, thread, room) =
+        (&notice.sender_id, notice.content.thread, Class::Rows.of(&notice.room_id));
     let thread = cx.storage().stamps().stamp_at(&room.name, thread.unwrap_or(0)).ok()?;
     let links = mesh
         .links

@@ -13,7 +13,8 @@ use super::leader::Context;
 use super::link::Versions;
 use super::localiser::{Localised, Localiser, Progress};
 use super::mesh::Mesh;
-use crate::domain::{Index, Kind};
+use crate::domain::Index;
+use crate::protocol::RecordType;
 use crate::server::chat_state::sites::directory::{Class, Subject};
 use crate::server::chat_state::sites::standing::Standing;
 use crate::server::chat_state::sites::{Change, Stamp};
@@ -182,11 +183,9 @@ impl Arrival {
     /// The session in whose order it must stay.
     fn session(&self) -> Option<String> {
         let Change::Request(request) = &self.change else { return None };
-        request
-            .entry
-            .session
-            .clone()
-            .filter(|_| matches!(request.entry.kind(), Kind::Chat | Kind::Delete))
+        request.entry.session.clone().filter(|_| {
+            matches!(request.entry.record_type(), RecordType::Chat | RecordType::Delete)
+        })
     }
 
     /// Whether its link and this site are ready for it. `awaited` is what lacks files, if that is known now.

@@ -1,23 +1,17 @@
 //! The connection between the leaders of two sites, and what they send on it. It loses nothing while it lasts.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 use std::time::Instant;
 
-use serde::{Deserialize, Serialize};
-
-use super::detour::{Detour, Relayed};
+use super::detour::Detour;
 use super::leader::Context;
-use super::pasts::{Pasts, Word};
-use super::protocol::Protocol;
-use crate::domain::content::bots::CommandStep;
-use crate::domain::content::sites::LinkStatus;
-use crate::domain::content::upgrade::SiteUpgrade;
+use super::pasts::Pasts;
 use crate::domain::ids::partners;
-use crate::domain::{Kind, Message};
 use crate::network::ConnId;
+pub(crate) use crate::protocol::sites::packets::{Beat, Packet, SitePacket, Versions};
+use crate::protocol::{Message, PeerMessage, RecordType};
 use crate::server::chat_state::ReplicatedStorage;
-use crate::server::chat_state::sites::directory::{Class, Record, Subject, Value};
+use crate::server::chat_state::sites::directory::{Class, Subject, Value};
 use crate::server::chat_state::sites::moves::Tenure;
 use crate::server::chat_state::sites::rows::Body;
 use crate::server::chat_state::sites::{Change, Stamp};
@@ -30,94 +24,10 @@ const OFFERS_MAX: usize = 2000;
 /// A step reads no further page for a link after this many rows and records, because the node is locked meanwhile.
 const SERVED_MAX: usize = 256;
 
-pub(super) type Versions = BTreeMap<Subject, Stamp>;
-
-/// The content of a SITE between servers.
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Envelope {
-    pub(super) packet: Packet,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Packet {
-    /// The first packet in each direction, with the record of the sender's site.
-    Hello {
-        to: String,
-        record: Arc<Record>,
-        #[serde(default)]
-        protocol: Protocol,
-    },
-    /// In its place: the record that has removed the receiver, or replaced it by a restored copy.
-    Removed(Arc<Record>),
-    Beat(Beat),
-    /// Plumtree's IHAVE: the versions that the sender has.
-    Offer(Versions),
-    /// Asks for what follows the version `after`, which was offered up to `promised`.
-    Want {
-        subject: Subject,
-        after: Stamp,
-        promised: Stamp,
-    },
-    /// Plumtree's GRAFT or PRUNE: whether the sender wants the changes of a home without asking.
-    Eager(String, bool),
-    /// A record or some rows, and the version of their subject that the sender has.
-    Page {
-        subject: Subject,
-        version: Stamp,
-        is_answer: bool,
-        needs: Versions,
-        changes: Vec<Change>,
-    },
-    /// A request, an outcome or a claim, to be applied when the receiver has these versions.
-    Direct(Versions, Change),
-    Typing {
-        user: String,
-        room_id: String,
-        thread: Stamp,
-    },
-    /// A step of a click for this bot, or one of its private replies.
-    Click(String, CommandStep),
-    /// The people who are connected at a site.
-    Online(String, BTreeSet<String>),
-    /// From a leader to its followers.
-    Report(Vec<LinkStatus>),
-    /// A step in the comparison of a room.
-    Past(String, Word),
-    /// A packet of a link through a third site.
-    Relayed(Box<Relayed>),
-    /// The sites that the sender does not reach, from now on.
-    Seek(Vec<String>),
-}
-
 impl Packet {
-    pub(super) fn into_message(self) -> Message {
-        Message::of(Kind::Site, "").with_content(&Envelope { packet: self })
+    pub(super) fn into_message(self) -> Message<PeerMessage> {
+        Message::new("", PeerMessage::Site(SitePacket { packet: self }.into()))
     }
-}
-
-/// Sent each second, and at each step of a link's beginning.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
-pub(super) struct Beat {
-    /// Whether the sender has offered all that it had when the link began.
-    pub(super) has_offered: bool,
-    /// Whether it lacks nothing that the receiver has offered.
-    pub(super) is_current: bool,
-    /// Whether it has no use for the link.
-    pub(super) is_spare: bool,
-    /// Whether it has yet to take the receiver's first records, and to offer those that it has merged.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(super) lacks_records: bool,
-    /// Always true. Version 0.9 sends no [`Packet::Click`] without it.
-    pub(super) takes_clicks: bool,
-    /// The sites that the receiver [seeks](Packet::Seek), and to which the sender has a direct link.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) hears: Vec<String>,
-    /// Absent before the first beat of a link. A site whose beat lacks it is too old, and is refused.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) upgrade: Option<SiteUpgrade>,
 }
 
 #[derive(Debug)]
@@ -321,11 +231,7 @@ fn page_of(
 
 /// The records that must precede `change`. Otherwise a message could overtake its sender, or the closing of its room.
 pub(super) fn needs_of(storage: &ReplicatedStorage, change: &Change) -> Vec<Subject> {
-    let mentioned = |text: &str| {
-        storage
-            .people
-            .mentioned_accounts(&Message { content: text.into(), ..Message::of(Kind::Chat, "") })
-    };
+    let mentioned = |text: &str| storage.people.mentioned_accounts(&Message::chat("", text));
     let (room_id, mut users, more) = match change {
         Change::Record(subject, record) if let Value::Rules(rules) = &record.value => {
             (&subject.name, rules.users().map(String::from).collect(), Vec::new())
@@ -359,7 +265,10 @@ pub(super) fn needs_of(storage: &ReplicatedStorage, change: &Change) -> Vec<Subj
                 // An invitation must not overtake the KICK before it.
                 Some(request.subject.clone())
                     .into_iter()
-                    .chain((entry.kind() == Kind::Invite).then(|| Class::Rules.of(&entry.room_id)))
+                    .chain(
+                        (entry.record_type() == RecordType::Invite)
+                            .then(|| Class::Rules.of(&entry.room_id)),
+                    )
                     .chain(storage.sites.directory().groups_in(content))
                     .collect(),
             )

@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::inbox::Arrival;
 use super::leader::Context;
-use crate::domain::raft_content::{Erase, Forget};
-use crate::domain::{Index, Kind, Message};
-use crate::server::chat_state::Decoded;
+use crate::domain::Index;
+use crate::protocol::content::raft::{Erase, Forget};
+use crate::protocol::{Entry, Message, RecordType};
 use crate::server::chat_state::sites::Change;
 use crate::server::chat_state::sites::branches::{Identity, Stray};
 use crate::server::chat_state::sites::directory::{Class, Record, Value};
@@ -137,7 +137,7 @@ impl Localiser<'_, '_> {
             return Some(());
         }
         let said = storage.messages.message(room_id, row.target).ok()?;
-        let Some(said) = said.filter(|said| said.kind() == Kind::Chat) else {
+        let Some(said) = said.filter(Message::is_chat) else {
             files.clear();
             return Some(());
         };
@@ -164,9 +164,9 @@ impl Localiser<'_, '_> {
         &mut self,
         RemoteRequest { entry, target, files, about, .. }: &mut RemoteRequest,
     ) -> Option<bool> {
-        let storage =
-            (self.is_settled || entry.kind() != Kind::Delete).then_some(self.cx.storage())?;
-        let decoded = Decoded::from(entry.clone());
+        let storage = (self.is_settled || entry.record_type() != RecordType::Delete)
+            .then_some(self.cx.storage())?;
+        let decoded = Entry::from(entry.clone());
         let (index, has_rules_0_5) = (
             storage.stamps().index_named_by(&decoded, *target).ok()?,
             storage.sites.has_rules(V0_5),
@@ -207,11 +207,7 @@ impl Localiser<'_, '_> {
                     until_ms: rules.dropped.1,
                 };
                 self.cx
-                    .append_entry(
-                        Message::of(Kind::Erase, "")
-                            .in_room(name)
-                            .with_content(&Erase::Old(forget)),
-                    )
+                    .append_entry(Message::entry("", &Erase::Old(forget)).in_room(name))
                     .map(drop)
             }
             _ => Some(()),

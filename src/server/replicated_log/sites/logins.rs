@@ -1,7 +1,7 @@
 //! The rules for logins hold at all sites. The record of each site has the newest choices that it knows, so they outlast the restore
 //! and the removal of the site where they were made.
 
-use crate::domain::content::settings::is_of_logins;
+use crate::protocol::content::settings::is_of_logins;
 use crate::server::chat_state::settings::{Choice, SiteLogins};
 use crate::server::replicated_log::{LogEngine, settings};
 

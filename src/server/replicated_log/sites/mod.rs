@@ -45,24 +45,26 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use super::LogEngine;
 use super::commands::{Handler, PLAIN};
 use super::pipeline::Answer;
-use crate::domain::content::sites::LinkStatus;
-use crate::domain::{ClusterId, Index, Kind, RequestError, ServerState};
+use crate::domain::{ClusterId, Index, ServerState};
 use crate::network::ConnId;
+use crate::protocol::content::sites::LinkStatus;
+use crate::protocol::sites::orders::Order;
+use crate::protocol::sites::packets::Packet;
+use crate::protocol::{Entry, Refusal};
+use crate::server::chat_state::Effect;
 use crate::server::chat_state::sites::Stamp;
 use crate::server::chat_state::sites::directory::{Class, Subject};
-use crate::server::chat_state::{Decoded, Effect};
-use crate::server::core::{Core, Handled, Request};
+use crate::server::core::{Core, Handled, Incoming};
 use crate::server::step::Step;
 pub(super) use clicks::send_click;
 pub(super) use clients::{DEFERRED, after_snapshot, answer_repeat, must_be_at_home};
-pub(super) use hints::hear;
+pub(super) use hints::{hear, pass_typing_on};
 use leader::{Context, Leader};
-use link::Envelope;
 pub(super) use orders::describe;
 pub(super) use protocol::Epoch;
 
 pub(super) const HANDLER: Handler =
-    Handler { request, tell: clients::tell, answer: orders::answer, ..PLAIN };
+    Handler { tell: clients::tell, answer: orders::answer, ..PLAIN };
 
 /// What a server remembers about sites, besides the replicated state.
 #[derive(Debug, Default)]
@@ -71,7 +73,7 @@ pub(crate) struct Links {
     /// The clients here that wait for an entry in the outbox, by its number.
     awaited: BTreeMap<Stamp, Vec<Answer>>,
     /// The last commands in rooms that have left the outbox, the newest first, with their outcomes.
-    finished: VecDeque<(Decoded, Effect)>,
+    finished: VecDeque<(Entry, Effect)>,
     /// The orders that wait until a site has gone, by connection and id; `None` until their entry is applied.
     removals: BTreeMap<(ConnId, String), Option<(Subject, Answer)>>,
     /// Where an operator has found other sites, whose records here may be outdated.
@@ -150,26 +152,38 @@ pub(super) fn dialled(
     }
 }
 
-/// Handles SITE of an operator or of another site.
-fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
-    let Request { conn, msg, step, .. } = request;
-    if !request.is_trusted(core) {
-        return Err(RequestError::KeyNeeded.into());
-    }
-    if !msg.message_id.is_empty() {
-        return orders::request(engine, core, request);
-    }
-    let packet = msg
-        .content
-        .parse()
-        .inspect_err(|error| log::warn!("cannot read a {}: {error}", Kind::Site));
-    let taken = packet.ok().and_then(|Envelope { packet }| {
-        as_leader(engine, core, step, |it, cx| it.receive(conn, packet, cx))
+/// SITE from an operator.
+pub(crate) fn order(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    order: Order,
+) -> Handled {
+    must_be_trusted(core, request)?;
+    orders::request(engine, core, request, order)
+}
+
+/// SITE from the leader of another site, or why it cannot be read.
+pub(crate) fn packet(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    packet: Result<Packet, String>,
+) -> Handled {
+    let Incoming { conn, step, .. } = request;
+    must_be_trusted(core, request)?;
+    let packet = packet.inspect_err(|reason| log::warn!("cannot read a SITE: {reason}")).ok();
+    let taken = packet.and_then(|packet| {
+        as_leader(engine, core, step, |leader, cx| leader.receive(conn, packet, cx))
     });
     if taken.flatten().is_none() {
         core.close(conn, "it is no link between two leaders", step);
     }
     Ok(())
+}
+
+fn must_be_trusted(core: &Core, request: Incoming) -> Handled {
+    if request.is_trusted(core) { Ok(()) } else { Err(Refusal::key_needed()) }
 }
 
 /// The servers of other sites that may have the file `number`, each with the id of its cluster.

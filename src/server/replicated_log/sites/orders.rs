@@ -9,114 +9,44 @@
 //! Each step may be repeated.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
-
-use serde::{Deserialize, Serialize};
 
 use super::handover::awaited_files;
 use super::{Answer, LogEngine};
-use crate::domain::content::plan::Intent;
-use crate::domain::content::sites::{LinkStatus, SitesStatus};
-use crate::domain::ids::Name;
-use crate::domain::request_checks::parse;
-use crate::domain::{Address, Cause, Index, Kind, Message};
-use crate::server::chat_state;
+use crate::domain::Address;
+use crate::protocol::content::plan::Intent;
+use crate::protocol::content::sites::{LinkStatus, SitesStatus};
+pub(crate) use crate::protocol::sites::orders::{Listing, Order};
+use crate::protocol::{Cause, Event};
 use crate::server::chat_state::sites::Change;
-use crate::server::chat_state::sites::directory::{Class, Record, Subject};
+use crate::server::chat_state::sites::directory::{Class, Subject};
 use crate::server::chat_state::sites::standing::{Site, Turn};
-use crate::server::chat_state::sites::survey::Survey;
 use crate::server::chat_state::sites::views::Router;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Effect};
-use crate::server::core::{Core, Handled, Request, not_ready};
+use crate::server::core::{Core, Handled, Incoming, not_ready};
 use crate::server::design::Design;
 use crate::server::step::Step;
 
 /// The most addresses of a site.
 const ADDRESSES_MAX: usize = 9;
 
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(tag = "kind", rename_all = "snake_case")]
-pub(crate) enum Order {
-    List,
-    /// Asks whether this cluster can become the site `name`.
-    Introduce {
-        name: Name,
-    },
-    /// `first` becomes the name of this cluster, unless it is a site already.
-    Admit {
-        name: Name,
-        site: Site,
-        first: Name,
-    },
-    Join {
-        name: Name,
-        records: Vec<(Subject, Arc<Record>)>,
-    },
-    /// Without any, the addresses follow the servers.
-    Address {
-        addresses: Vec<Address>,
-    },
-    /// It is answered when the site has gone, or `at_once`.
-    Remove {
-        name: Name,
-        lost: bool,
-        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-        at_once: bool,
-    },
-    Resume,
-    /// Lets this server also dial the site `name` at these addresses, until the server stops. The link then brings the site's current record.
-    Seek {
-        name: String,
-        addresses: Vec<Address>,
-    },
-    /// Makes this cluster the first site `name` again. Its backup is older than the link to the `other` site, and ends with the entry `last`.
-    Rejoin {
-        name: String,
-        other: Box<(String, Site)>,
-        last: Index,
-    },
-    /// Asks what this site stores of the rooms that would move with these subjects. The answer is no [`Listing`].
-    Stock {
-        subjects: BTreeSet<Subject>,
-        after: String,
-    },
-    Move {
-        subject: Subject,
-        to: Name,
-    },
-    /// Like `list`, with the survey of these subjects.
-    Survey {
-        subjects: BTreeSet<Subject>,
-    },
-}
-
-/// The answer to each order.
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Listing {
-    pub(crate) status: Option<SitesStatus>,
-    pub(crate) own: Site,
-    /// After `admit`: what the new site needs to find the first one.
-    pub(crate) records: Vec<(Subject, Arc<Record>)>,
-    #[serde(default)]
-    pub(crate) survey: Survey,
-    /// The rooms and accounts whose files have not all reached this site, and the number of those files.
-    #[serde(default)]
-    pub(crate) awaited_files: (BTreeSet<Subject>, usize),
-}
-
-pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request) -> Handled {
+pub(super) fn request(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    order: Order,
+) -> Handled {
     let (session, msg) = (&core.author_of(request)?, request.msg);
-    let order: Order = parse(msg)?;
+
     if let Order::Survey { subjects } = &order {
         engine.must_be_current(session, msg)?;
         let survey = engine.storage.sites.directory().survey(subjects);
-        request.reply(core, &Listing { survey, ..listing(engine, core, &[]) });
+        request.reply(core, Event::Sites(Listing { survey, ..listing(engine, core, &[]) }.into()));
         return Ok(());
     }
     if let Order::Stock { subjects, after } = &order {
         engine.must_be_current(session, msg)?;
-        request.reply(core, &Router(&engine.storage).stock(subjects, after));
+        request.reply(core, Event::Stock(Router(&engine.storage).stock(subjects, after)));
         return Ok(());
     }
     if let Order::Seek { name, addresses } = &order
@@ -126,15 +56,13 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
         engine.services.sites.typed_addresses.insert(name.clone(), addresses);
     }
     if !matches!(order, Order::List) && !core.is_ready() {
-        return Err(not_ready(&msg.message_id, "the server is starting"));
+        return Err(not_ready("the server is starting"));
     }
     if matches!(order, Order::Remove { lost: false, at_once: false, .. }) {
         engine.services.sites.removals.insert((request.conn, msg.message_id.clone()), None);
     }
-    let Some(turn) =
-        turn_of(order, engine, core).map_err(|it| it.to_error(&msg.message_id, msg))?
-    else {
-        request.reply(core, &listing(engine, core, &[]));
+    let Some(turn) = turn_of(order, engine, core).map_err(|it| it.of(msg))? else {
+        request.reply(core, Event::Sites(listing(engine, core, &[]).into()));
         return Ok(());
     };
     let witnesses = match &turn {
@@ -147,7 +75,7 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Request)
     }
     engine.submit_change(
         core,
-        Request { session, ..request },
+        Incoming { session, ..request },
         session,
         Change::Turn(turn).into_entry(),
     )
@@ -226,8 +154,11 @@ pub(super) fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, s
     let key = (*conn, entry.message_id.clone());
     let waits =
         engine.services.sites.removals.remove(&key).is_some() && answer.applied.refusal().is_none();
-    let change =
-        if let chat_state::Change::Site(site) = entry.change() { Some(&site.change) } else { None };
+    let change = if let crate::protocol::Change::Site(site) = entry.change() {
+        Some(&site.change)
+    } else {
+        None
+    };
     let subjects = match change {
         Some(Change::Turn(Turn::Move(site, _))) if waits => {
             engine.services.sites.removals.insert(key, Some((site.clone(), answer.clone())));
@@ -243,9 +174,12 @@ pub(super) fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, s
         _ => Vec::new(),
     };
     if !answer.refuse(core, &entry.message_id, step) {
-        let msg = Message::of(Kind::Site, core.server_id.as_str()).with_id(&entry.message_id);
-        step.cm
-            .send_to_conn(*conn, &msg.with_content(&listing(engine, core, &subjects)).to_frame());
+        core.answer(
+            *conn,
+            &entry.message_id,
+            Event::Sites(listing(engine, core, &subjects).into()),
+            step,
+        );
     }
 }
 

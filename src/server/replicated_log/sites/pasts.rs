@@ -11,8 +11,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-
 use super::gossip::Gossip;
 use super::inbox::Inbox;
 use super::leader::Context;
@@ -20,6 +18,7 @@ use super::link::{Packet, Versions, needs_of, versions};
 use super::mesh::Mesh;
 use crate::domain::Index;
 use crate::domain::ids::partners;
+pub(crate) use crate::protocol::sites::packets::Word;
 use crate::server::chat_state::sites::branches::Stray;
 use crate::server::chat_state::sites::directory::Class;
 use crate::server::chat_state::sites::{Change, Stamp};
@@ -29,36 +28,6 @@ use crate::server::planted::ChatFault;
 
 /// The most messages of a room that a step withdraws.
 const WITHDRAWN_MAX: usize = 64;
-
-/// What is to be done next about a room. The first four are the home's words, and the others the mirror's.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Word {
-    /// Asks for the last stamp up to this one.
-    Probe(Stamp),
-    Read {
-        base: Stamp,
-        after: Stamp,
-    },
-    /// The home has all rows up to `last`, and its room ends with `version`.
-    Rewind {
-        base: Stamp,
-        last: Stamp,
-        version: Stamp,
-    },
-    /// The same for a room that the mirror may not store.
-    Drop(Stamp),
-    Version(Stamp),
-    Floor(Stamp),
-    /// The rows after `after`, of a room that ends with `last`.
-    Rows {
-        base: Stamp,
-        after: Stamp,
-        last: Stamp,
-        needs: Versions,
-        strays: Vec<Stray>,
-    },
-}
 
 /// The comparisons on one link.
 #[derive(Debug, Default)]

@@ -3,9 +3,9 @@
 //! The first site begins them when all sites have said that they are ready. The others follow when they meet a site that has. Two sites
 //! with different rules keep no link, so version 0.4 never gets what it cannot read.
 
-use serde::{Deserialize, Serialize};
-
-use crate::domain::{Message, ServerState, Term};
+use crate::domain::{ServerState, Term};
+use crate::protocol::Message;
+pub(crate) use crate::protocol::sites::packets::Protocol;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::sites::Change;
 use crate::server::chat_state::sites::standing::Turn;
@@ -15,16 +15,6 @@ use crate::server::step::Step;
 
 /// If the clock leaps by this much between two steps, the machine may have returned to a snapshot with its memory. In milliseconds.
 const LEAP_MS: u64 = 10_000;
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(super) enum Protocol {
-    /// The log has no MIGRATE yet.
-    #[default]
-    Old,
-    Ready,
-    New,
-}
 
 impl Protocol {
     pub(super) fn of(storage: &ReplicatedStorage) -> Self {

@@ -12,15 +12,13 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use serde::{Deserialize, Serialize};
-
 use super::LogEngine;
 use super::retention::Policy;
-use super::service::ServiceReport;
-use crate::domain::content::Heartbeat;
-use crate::domain::content::operation::ClockJump;
+use crate::domain::NodeId;
 use crate::domain::timestamp::{AHEAD_MS_MAX, is_jump};
-use crate::domain::{Kind, Message, NodeId};
+use crate::protocol::content::Heartbeat;
+use crate::protocol::content::operation::ClockJump;
+use crate::protocol::{Event, Message, RecordType};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::jumps::{CONFIRMATION_ID, DATE_ID, SHORT_WAIT_MS};
 use crate::server::core::Core;
@@ -31,20 +29,6 @@ use crate::server::step::Step;
 const FRESH: Duration = Duration::from_secs(10);
 /// The longest time without a timestamp in the log, in milliseconds.
 const QUIET_MS_MAX: u64 = 5 * 60 * 1000;
-
-/// A HEARTBEAT of a server with a replicated log.  
-#[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct LogHeartbeat {
-    #[serde(flatten)]
-    pub(crate) heartbeat: Heartbeat,
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) clock_unconfirmed: bool,
-    /// Whether the sender knows a leader.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) has_leader: bool,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) service: Option<ServiceReport>,
-}
 
 /// What a wall clock showed at an instant, in milliseconds since 1970.
 #[derive(Clone, Copy, Debug)]
@@ -81,8 +65,8 @@ pub(crate) struct Clocks {
 }
 
 impl Clocks {
-    pub(crate) fn note(&mut self, from: &NodeId, beat: &LogHeartbeat, now: Instant) {
-        if let Some(ms) = beat.heartbeat.clock_ms {
+    pub(crate) fn note(&mut self, from: &NodeId, beat: &Heartbeat, now: Instant) {
+        if let Some(ms) = beat.clock_ms {
             self.heard.insert(from.clone(), (Reading { ms, at: now }, !beat.clock_unconfirmed));
         }
     }
@@ -160,7 +144,7 @@ impl Clocks {
 impl LogEngine {
     /// Leader: confirms the time after a jump if it can, and lets the log time pass in a quiet chat.
     pub(super) fn keep_time(&mut self, core: &Core, step: &Step) {
-        let noop = || Message::of(Kind::Noop, core.server_id.as_str());
+        let noop = || Message::of(RecordType::Noop, core.server_id.as_str());
         let has_jumped = !self.storage.jumps.unconfirmed().is_empty();
         let knows_date = || self.clocks.dated.is_some_and(|reading| reading.agrees_with(step));
         let id = if has_jumped {
@@ -212,7 +196,7 @@ impl LogEngine {
             // The state may have forgotten their sessions, although this server's own clock has not moved.
             self.end_all_invalid_sessions(core, step);
         }
-        let beat = Message::of(Kind::Heartbeat, core.server_id.as_str());
+        let beat = core.event(Event::Heartbeat);
         let frame = Message { timestamp: Some(time_ms), ..beat }.to_frame();
         core.clients.values().for_each(|client| step.cm.send_to_conn(client.conn, &frame));
     }

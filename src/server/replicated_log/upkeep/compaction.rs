@@ -27,7 +27,8 @@ use std::time::{Duration, Instant};
 use super::LogEngine;
 use super::copies::Hashes;
 use super::erasure::{period_ms, period_of};
-use crate::domain::{Entry, Index, Message, NodeId};
+use crate::domain::{Index, NodeId};
+use crate::protocol::{Entry, Message};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::consensus::size_of_entry;
 use crate::server::core::Core;
@@ -285,7 +286,7 @@ pub(crate) fn snapshot_unreadable(seq: Index, reason: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::Kind;
+    use crate::protocol::RecordType;
     use crate::server::chat_state::store::MessageStore;
     use crate::server::test_cluster::config;
 
@@ -313,7 +314,7 @@ mod tests {
         state.now.index = 21;
         assert!(!is_due(&state, start) && !is_due(&state, start + PAUSE));
         for number in 1..=FELT_ITEMS as u64 {
-            let chat = Message::of(Kind::Chat, "ann").in_room(format!("r{number}"));
+            let chat = Message::of(RecordType::Chat, "ann").in_room(format!("r{number}"));
             MessageStore::store(&mut state.messages, number, &chat, 0);
         }
         assert!(!is_due(&state, start + PAUSE / 2) && is_due(&state, start + PAUSE));

@@ -17,8 +17,9 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::Appender;
-use crate::domain::content::{StorageStatus, TermStart};
-use crate::domain::{Index, Kind, Message, NodeId};
+use crate::domain::{Index, NodeId};
+use crate::protocol::Message;
+use crate::protocol::content::{StorageStatus, TermStart};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::core::Core;
 use crate::server::step::Step;
@@ -131,7 +132,7 @@ impl Copies {
             return;
         }
         let start = TermStart { starts_chain: true, ..TermStart::default() };
-        let entry = Message::of(Kind::Noop, core.server_id.as_str()).with_content(&start);
+        let entry = Message::entry(core.server_id.as_str(), &start);
         if let Some(index) = appender.append_own(entry, step) {
             self.restarted = index;
             log::info!("the hash chain starts at entry {index}: all servers have it now");

@@ -18,12 +18,11 @@
 //! of its messages. Members are told as after any deletion. Then it goes through the rooms again for the account's reactions.
 //! A new leader starts from the beginning, and finds only what is left.
 
-use serde::Serialize;
-
 use super::Appender;
-use crate::domain::content::Cause;
-use crate::domain::raft_content::Erase;
-use crate::domain::{Index, Kind, Message};
+use crate::domain::Index;
+use crate::protocol::content::Cause;
+use crate::protocol::content::raft::Erase;
+use crate::protocol::{Message, Recorded};
 use crate::server::chat_state::messages::dropped::EraseReactions;
 use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
 use crate::server::chat_state::{Erasure, MessageStorage};
@@ -64,9 +63,9 @@ pub(crate) fn period_of(ms: u64, config: &NodeConfig) -> u64 {
 }
 
 /// An ERASE of the leader in `room_id`.
-pub(crate) fn erase_entry(core: &Core, room_id: &str, erase: &impl Serialize) -> Message {
-    let entry = Message::of(Kind::Erase, core.server_id.as_str()).in_room(room_id);
-    Message { session: Some("operator".into()), ..entry.with_content(erase) }
+pub(crate) fn erase_entry(core: &Core, room_id: &str, erase: &impl Recorded) -> Message {
+    let entry = Message::entry(core.server_id.as_str(), erase).in_room(room_id);
+    Message { session: Some("operator".into()), ..entry }
 }
 
 impl Erased {
@@ -74,7 +73,7 @@ impl Erased {
         appender: &mut Appender,
         core: &Core,
         room_id: &str,
-        erase: &impl Serialize,
+        erase: &impl Recorded,
         step: &Step,
     ) -> Option<Index> {
         appender.append_own(erase_entry(core, room_id, erase), step)

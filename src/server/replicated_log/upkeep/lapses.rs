@@ -12,13 +12,14 @@
 use std::collections::BTreeSet;
 
 use super::Appender;
-use crate::domain::content::timer::{Timer, TimerRequest};
-use crate::domain::content::{AccessChange, AccountContent, Registration};
+use crate::domain::Index;
 use crate::domain::ids::Name;
-use crate::domain::{Index, Kind, Message};
+use crate::protocol::content::timer::{Timer, TimerRequest};
+use crate::protocol::content::{AccessChange, AccountContent, Registration};
+use crate::protocol::{Change, Entry, Message};
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::accounts::logins::{LoginEntry, SignedOn};
-use crate::server::chat_state::{Account, Change, Decoded, Overview, ReplicatedStorage};
+use crate::server::chat_state::{Account, Overview, ReplicatedStorage};
 use crate::server::step::Step;
 
 /// What the leader still has to look at.
@@ -45,7 +46,7 @@ fn repeats_in<'a>(
 
 impl Lapses {
     /// `entry` was just applied to `storage`.
-    pub(super) fn note(&mut self, storage: &ReplicatedStorage, entry: &Decoded) {
+    pub(super) fn note(&mut self, storage: &ReplicatedStorage, entry: &Entry) {
         let touched = storage.rooms.touched();
         if !touched.memberships.is_empty() || matches!(entry.change(), Change::Timer(_)) {
             let has_ended = |(user, room_id): &&(String, String)| {
@@ -116,7 +117,7 @@ fn endings(storage: &ReplicatedStorage, membership @ (user, _): &(String, String
         let reminder = Overview(storage).last_reminder(user, timer);
         [TimerRequest::Cancel { id: timer.id.clone() }, TimerRequest::Set(reminder)]
     };
-    left.flat_map(requests).map(|it| Message::of(Kind::Timer, user).with_content(&it)).collect()
+    left.flat_map(requests).map(|it| Message::entry(user, &it)).collect()
 }
 
 impl Appender<'_> {

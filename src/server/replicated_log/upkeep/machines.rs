@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use crate::domain::content::ancestry::LogEnd;
-use crate::domain::content::machines::Machines;
-use crate::domain::content::operation::Original;
-use crate::domain::content::settings::Values;
 use crate::domain::{Address, NodeId, ServerState};
+use crate::protocol::content::ancestry::LogEnd;
+use crate::protocol::content::machines::Machines;
+use crate::protocol::content::operation::Original;
+use crate::protocol::content::settings::Values;
 use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
 use crate::server::replicated_log::settings::InForce;

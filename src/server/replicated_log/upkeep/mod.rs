@@ -14,7 +14,6 @@
 
 use std::time::{Duration, Instant};
 
-use self::clocks::LogHeartbeat;
 use self::compaction::Compaction;
 use self::copies::Hashes;
 use self::erasure::Erased;
@@ -23,10 +22,10 @@ use super::appender::Appender;
 use super::commands::member::{forget_removed, part_when_removed};
 use super::commands::presence::NOBODY;
 use super::{LogEngine, settings};
-use crate::domain::refusal_text::no_majority;
-use crate::domain::{Index, NodeId, RequestError, Term};
+use crate::domain::{Index, NodeId, Term};
+use crate::protocol::content::Heartbeat;
+use crate::protocol::{Entry, Refusal};
 use crate::server::ServerState;
-use crate::server::chat_state::Decoded;
 use crate::server::chat_state::Overview;
 use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
@@ -175,13 +174,12 @@ impl LogEngine {
         self.sweep_sessions(core, step);
         if let Some(since) = step.now.checked_sub(WAIT_MAX) {
             for conn in self.forwards.waiting_since(since) {
-                let message_id = String::new();
                 if let Some(reason) = step.log.fault() {
-                    core.refuse(conn, RequestError::StorageFull { message_id, reason }, step);
+                    core.refuse(conn, "", &Refusal::storage_full(reason), step);
                 } else {
-                    let reason = "no majority can be reached".into();
-                    let error = RequestError::NotReady { message_id, reason };
-                    core.refuse(conn, error.saying(no_majority()), step);
+                    let reason = "no majority can be reached";
+                    let error = Refusal::not_ready(reason);
+                    core.refuse(conn, "", &error.without_majority(""), step);
                 }
             }
             self.forwards.drop_late_changes(since, NOBODY);
@@ -211,7 +209,7 @@ impl LogEngine {
     }
 
     /// Notes an entry that was applied.
-    pub(super) fn note_applied(&mut self, entry: &Decoded) {
+    pub(super) fn note_applied(&mut self, entry: &Entry) {
         self.upkeep.new_timers.note(&self.storage, entry);
         self.upkeep.lapses.note(&self.storage, entry);
         self.upkeep.compaction.note_applied(entry);
@@ -266,13 +264,13 @@ impl LogEngine {
         let heartbeat = core.failure_detector.heartbeat(None, None);
         let clock_unconfirmed = !self.clocks.is_own_confirmed(step);
         let service = self.upkeep.service.report(&self.log, core, step.now);
-        let beat = LogHeartbeat {
-            heartbeat,
+        let beat = Heartbeat {
             clock_unconfirmed,
             has_leader: self.log.leader().is_some(),
             service,
+            ..heartbeat
         };
-        core.failure_detector.send_beat(step.cm, &beat);
+        core.failure_detector.send_beat(step.cm, beat);
     }
 }
 

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::LogEngine;
 use super::trial::of_first_site;
-use crate::domain::content::Release;
+use crate::protocol::content::Release;
 use crate::server::chat_state::upgrade::OLDEST_SERVED;
 use crate::server::core::Core;
 use crate::server::replicated_log::sites;

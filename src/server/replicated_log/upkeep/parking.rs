@@ -3,7 +3,8 @@
 use std::time::Instant;
 
 use super::{Appender, LOOK_INTERVAL, is_due};
-use crate::domain::{Index, Kind, Message};
+use crate::domain::Index;
+use crate::protocol::{Message, RecordType};
 use crate::server::chat_state::messages::CACHE_BYTES;
 use crate::server::chat_state::messages::parking::PARKED_MAX;
 use crate::server::step::Step;
@@ -35,7 +36,7 @@ impl Parker {
         if let Some((parking, rooms)) = due
             && (rooms == PARKED_MAX || is_due(&mut self.next_at, LOOK_INTERVAL, step.now))
         {
-            let entry = Message::of(Kind::Noop, appender.log.membership.node_id.as_str());
+            let entry = Message::of(RecordType::Noop, appender.log.membership.node_id.as_str());
             self.appended = appender.append_own(entry.with_id(parking.id()), step).unwrap_or(0);
         }
     }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::compaction::snapshot_unreadable;
 use super::{LogEngine, note_cluster};
-use crate::domain::Message;
+use crate::protocol::Message;
 use crate::server::core::Core;
 use crate::server::core::lifecycle::Stop;
 use crate::server::engine::Recovery;

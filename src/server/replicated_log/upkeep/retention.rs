@@ -23,11 +23,12 @@ use std::time::Duration;
 
 use super::LogEngine;
 use super::erasure::{erase_entry, period_ms, period_of};
-use crate::domain::raft_content::{Erase, Forget};
-use crate::domain::{Index, Kind, Message};
+use crate::domain::Index;
+use crate::protocol::content::raft::{Erase, Forget};
+use crate::protocol::{Change, Entry, Message, RecordType};
+use crate::server::chat_state::Overview;
 use crate::server::chat_state::messages::dropped::{Forgetting, RETENTION_ID};
 use crate::server::chat_state::store::{Count, End, MessageStore, Oldest, WhichRooms};
-use crate::server::chat_state::{Change, Decoded, Overview};
 use crate::server::core::Core;
 use crate::server::settings::{NodeConfig, Retain};
 use crate::server::step::Step;
@@ -51,7 +52,7 @@ pub(super) struct LastForget {
 }
 
 /// Before `entry` drops messages: ends the replays that would lose them.
-pub(crate) fn prepare(engine: &mut LogEngine, core: &mut Core, entry: &Decoded, step: &Step) {
+pub(crate) fn prepare(engine: &mut LogEngine, core: &mut Core, entry: &Entry, step: &Step) {
     if let Some((only, forget)) = entry.change().dropped(&entry.room_id) {
         let is_dropped = |room_id: &str| match entry.change() {
             Change::Forget(forgetting) => !forgetting.spared.contains(room_id),
@@ -71,7 +72,7 @@ impl LogEngine {
             period_of(step.wall_ms, config) > period_of(self.storage.log_time_ms(), config);
         let must_compact = self.upkeep.compaction.needs_entry(&self.storage);
         if is_quiet && (is_new_period || must_compact || self.has_expiry_by(step.wall_ms)) {
-            self.appender().append_own(Message::of(Kind::Noop, me), step);
+            self.appender().append_own(Message::of(RecordType::Noop, me), step);
         }
         // Applying the entry may need such a block, and would stop all later ones.
         if self.count_missing_blocks() > 0 {
@@ -100,7 +101,7 @@ impl LogEngine {
             let up_to = forgetting.forget.up_to;
             let bytes: usize = forgetting.spared.iter().map(|room_id| room_id.len() + 3).sum();
             let is_too_long = bytes > SPARED_BYTES_MAX;
-            let entry = Message::of(Kind::Forget, me).with_id(RETENTION_ID);
+            let entry = Message::of(RecordType::Forget, me).with_id(RETENTION_ID);
             if is_too_long
                 || self.appender().append_own(entry.with_content(&forgetting), step).is_some()
             {

@@ -11,10 +11,9 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use serde::{Deserialize, Serialize};
-
-use crate::domain::content::ancestry::{LogEnd, Successor};
 use crate::domain::{NodeId, ServerState};
+use crate::protocol::content::ancestry::{LogEnd, Successor};
+pub(crate) use crate::protocol::peer::contents::ServiceReport;
 use crate::server::consensus::LogReplica;
 use crate::server::core::Core;
 use crate::server::step::Step;
@@ -25,14 +24,6 @@ const BREAK: Duration = Duration::from_secs(10);
 const ANSWERED: Duration = Duration::from_secs(2);
 /// For how long after meeting a claimant a server waits for a leader and for all voters. A starting server needs up to two seconds to dial them.
 const PATIENCE: Duration = Duration::from_secs(4);
-
-/// The period of service, in the heartbeat of a server that knows a leader.
-#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) struct ServiceReport {
-    /// The end of the leader's log when the period began.
-    since: LogEnd,
-    served_ms: u64,
-}
 
 #[derive(Clone, Copy, Debug)]
 struct Period {

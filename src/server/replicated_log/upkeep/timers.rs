@@ -5,10 +5,11 @@
 use std::collections::BTreeSet;
 
 use super::{Appender, Upkeep};
-use crate::domain::content::timer::{Timer, TimerRequest};
 use crate::domain::timestamp::AHEAD_MS_MAX;
+use crate::protocol::content::timer::{Timer, TimerRequest};
+use crate::protocol::{Change, Entry};
 use crate::server::chat_state::jumps::{JUMP_ID, SHORT_WAIT_MS};
-use crate::server::chat_state::{Change, Decoded, Overview, ReplicatedStorage};
+use crate::server::chat_state::{Overview, ReplicatedStorage};
 use crate::server::step::Step;
 
 /// The most timers of one tick, because the node is locked meanwhile.
@@ -20,7 +21,7 @@ pub(super) struct NewTimers(BTreeSet<(String, u64)>);
 
 impl NewTimers {
     /// `entry` was just applied to `storage`.
-    pub(super) fn note(&mut self, storage: &ReplicatedStorage, entry: &Decoded) {
+    pub(super) fn note(&mut self, storage: &ReplicatedStorage, entry: &Entry) {
         let now_ms = storage.log_time_ms();
         if Overview(storage).safe_ms(now_ms, SHORT_WAIT_MS) == now_ms || entry.message_id == JUMP_ID
         {

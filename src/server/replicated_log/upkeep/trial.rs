@@ -9,11 +9,11 @@
 //! when it hears that the first site has done so.
 
 use super::LogEngine;
-use crate::domain::content::Release;
-use crate::domain::content::sites::SitesStatus;
-use crate::domain::content::upgrade::{SiteUpgrade, UpgradeStatus};
-use crate::domain::refusal_text::{RefusalText, text};
-use crate::domain::{Kind, Message};
+use crate::domain::sentence::{Sentence, text};
+use crate::protocol::content::Release;
+use crate::protocol::content::sites::SitesStatus;
+use crate::protocol::content::upgrade::{SiteUpgrade, UpgradeStatus};
+use crate::protocol::{Message, RecordType};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::jumps::LONG_WAIT_MS;
 use crate::server::chat_state::upgrade::trial::{CANCELLED_ID, Trial, mark_id};
@@ -34,7 +34,7 @@ pub(crate) enum Obstacle {
 }
 
 impl Obstacle {
-    pub(crate) fn text(&self) -> RefusalText {
+    pub(crate) fn text(&self) -> Sentence {
         let version = NEWEST.oldest_reader();
         match self {
             Self::OldServer(name) => {
@@ -110,7 +110,7 @@ impl LogEngine {
 
     fn due_for_trial(&self, leader: &str, step: &Step) -> Option<Message> {
         let (term, trial) = (self.log.term()?.counter, self.storage.trial());
-        let noop = |id: &str| Message::of(Kind::Noop, leader).with_id(id);
+        let noop = |id: &str| Message::of(RecordType::Noop, leader).with_id(id);
         // The entries of earlier terms may change the rules or the trial.
         let is_current = self.storage.applied() == self.log.last()
             || self.log.log().read(self.storage.applied() + 1)?.term.as_ref() == self.log.term();

@@ -6,9 +6,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::LogEngine;
-use crate::domain::content::settings::Values;
-use crate::domain::content::sites::Standing;
-use crate::domain::{Kind, Message, Secret};
+use crate::domain::Secret;
+use crate::protocol::Message;
+use crate::protocol::content::settings::Values;
+use crate::protocol::content::sites::Standing;
 use crate::server::chat_state::people::accounts::AccountEntry;
 use crate::server::chat_state::settings::{Choice, SettingsEntry};
 use crate::server::core::Core;
@@ -51,10 +52,8 @@ impl LogEngine {
         while let Some(change) = self.withdrawals.pending.get(self.withdrawals.appended) {
             let id = format!("withdrawal-{}", self.withdrawals.appended);
             let mut entry = match change {
-                Withdrawal::Account(change) => Message::of(Kind::Account, "").with_content(change),
-                Withdrawal::Settings(values) => {
-                    Message::of(Kind::Settings, "").with_content(&self.setting(values, step))
-                }
+                Withdrawal::Account(change) => Message::entry("", &**change),
+                Withdrawal::Settings(values) => Message::entry("", &self.setting(values, step)),
             }
             .with_id(id);
             entry.session =

@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use super::*;
 use crate::domain::Incarnation;
 use crate::network::transport::Outbox;
+use crate::protocol::Envelope;
 
 mod convergence;
 mod loss;
@@ -16,7 +17,7 @@ struct Cluster {
     held: BTreeMap<NodeId, BTreeMap<String, u64>>,
     /// The last term that each server has heard of.
     terms: BTreeMap<NodeId, Term>,
-    wire: VecDeque<(NodeId, Message)>,
+    wire: VecDeque<(NodeId, Envelope)>,
 }
 
 impl Cluster {
@@ -84,7 +85,9 @@ impl Cluster {
     fn deliver_at(&mut self, at: usize) {
         let Some((to, msg)) = self.wire.remove(at) else { return };
         if self.live.contains(&to) {
-            self.step(to.as_str(), |store, view, cm| store.handle_message(&msg, view, cm));
+            self.step(to.as_str(), |store, view, cm| {
+                store.handle_message(&PeerMessage::of_ring(&msg).unwrap(), view, cm)
+            });
         }
     }
 
@@ -103,8 +106,10 @@ impl Cluster {
     }
 
     fn hand(&mut self, to: &str, from: &str, content: &MetadataContent) -> Vec<String> {
-        let msg = Message::of(Kind::MetadataUpdate, from).with_content(content);
-        self.step(to, |store, view, cm| store.handle_message(&msg, view, cm))
+        let msg = Envelope::typed("METADATA_UPDATE", from).with_content(content);
+        self.step(to, |store, view, cm| {
+            store.handle_message(&PeerMessage::of_ring(&msg).unwrap(), view, cm)
+        })
     }
 
     /// The leader's heartbeat: servers that are behind report to it.
@@ -130,7 +135,7 @@ impl Cluster {
 
     /// The decoded messages in transit: (receiver, content).
     fn sent(&self) -> Vec<(&str, MetadataContent)> {
-        let read = |(to, msg): &'_ (NodeId, Message)| msg.content.parse().map(|c| (to.clone(), c));
+        let read = |(to, msg): &'_ (NodeId, Envelope)| msg.content.parse().map(|c| (to.clone(), c));
         let sent: Vec<(NodeId, MetadataContent)> =
             self.wire.iter().map(|sent| read(sent).unwrap()).collect();
         let name = |id: NodeId| self.live.get(&id).map_or("gone", NodeId::as_str);
@@ -479,7 +484,7 @@ fn what_cannot_be_read_or_came_from_oneself_is_ignored() {
         r#"{"type":"METADATA_UPDATE","sender_id":"n3","content":{"kind":"request","room_id":"a"}}"#,
         r#"{"type":"CHAT","sender_id":"n1","content":{"kind":"request","room_id":"a"}}"#,
     ] {
-        let msg = Message::deserialize(raw).unwrap();
+        let Ok(msg) = PeerMessage::of_ring(&Envelope::deserialize(raw).unwrap()) else { continue };
         cluster.step("n3", |store, view, cm| store.handle_message(&msg, view, cm));
     }
     assert_eq!(cluster.sent(), []);

@@ -1,8 +1,8 @@
 //! Long histories are sent in portions: no step is long, and every session gets a turn.
 
-use super::*;
-use crate::domain::{Kind, NodeId, Secret};
+use crate::domain::{NodeId, Secret};
 use crate::network::ConnId;
+use crate::protocol::Envelope;
 use crate::server::ServerNode;
 use crate::server::core::replays::{STEP_BYTES, STEP_MESSAGES};
 use crate::server::ring::Ring;
@@ -21,9 +21,8 @@ fn play(count: usize, bytes: usize) -> (TestCluster, [(NodeId, ConnId); 2]) {
     let alice = cluster.member("n1", "alice", "lobby");
     for number in 0..count {
         let id = format!("m{number}");
-        let mut chat = Message::of(Kind::Chat, "").with_id(id).in_room("lobby");
-        chat.content = "x".repeat(bytes).as_str().into();
-        cluster.say(&alice, chat);
+        let chat = Envelope::typed("CHAT", "").with_id(id).in_room("lobby");
+        cluster.say(&alice, chat.with_content(&"x".repeat(bytes)));
     }
     let readers = READERS.map(|name| cluster.client("n1", name));
     for reader in &readers {

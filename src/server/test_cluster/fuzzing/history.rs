@@ -5,9 +5,10 @@ use std::sync::LazyLock;
 use serde_json::{Value, json};
 
 use super::{EVENTS_MAX, Play, count_values, replace};
-use crate::domain::content::Deletion;
-use crate::domain::raft_content::{Erase, Forget};
-use crate::domain::{Index, Kind, Message};
+use crate::domain::Index;
+use crate::protocol::content::Deletion;
+use crate::protocol::content::raft::{Erase, Forget};
+use crate::protocol::{Message, RecordType};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::{End, Key, MessageStore, Seek};
 use crate::storage::PackedBytes;
@@ -44,15 +45,15 @@ pub fn history(data: &[u8]) {
         let entry = |kind| Message::of(kind, "bob").in_room("lobby");
         let forget = Forget { up_to: seq / 2, until_ms: 0 };
         for mut entry in [
-            entry(Kind::Erase).with_content(&Erase::Message(seq)),
-            entry(Kind::Forget).with_content(&forget),
-            entry(Kind::Noop).with_id("blocks-100"),
+            entry(RecordType::Erase).with_content(&Erase::Message(seq)),
+            entry(RecordType::Forget).with_content(&forget),
+            entry(RecordType::Noop).with_id("blocks-100"),
         ] {
             entry.seq = changed.applied().checked_add(1);
             changed.apply_entry(&entry.into());
         }
     }
-    let said = Message::of(Kind::Chat, "bob").in_room("lobby");
+    let said = Message::of(RecordType::Chat, "bob").in_room("lobby");
     let seq = changed.applied().saturating_add(1);
     changed.messages.store(seq, &said, ms);
     let _ = (changed.statistics(), changed.to_snapshot());

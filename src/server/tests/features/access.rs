@@ -2,12 +2,13 @@
 
 use super::accounts::{welcomed, with_password};
 use super::*;
-use crate::domain::Content;
-use crate::domain::content::{
+use crate::protocol::content::{
     AccessChange, AccountContent, ClusterStatus, DiscoveryContent, Kick, Mode, ModeChange,
     Position, Role, Rule, TopicChange, UsersRequest,
 };
 use crate::server::test_cluster::add_account;
+
+use serde_json::{Value, json};
 
 /// A server with accounts, and a client of each: an admin, a moderator and two members.
 fn with_clients() -> (TestCluster, [End; 4]) {
@@ -40,7 +41,7 @@ fn enter(cluster: &mut TestCluster, client: &End) -> Vec<String> {
 /// `client` changes the access list of the room. Returns the answer.
 fn change(cluster: &mut TestCluster, client: &End, change: AccessChange) -> Vec<String> {
     let content = AccountContent::Access { room: "team".parse().unwrap(), change };
-    let msg = Message::of(Kind::Account, "").with_id("m").with_content(&content);
+    let msg = Envelope::typed("ACCOUNT", "").with_id("m").with_content(&content);
     cluster.say(client, msg);
     cluster.advance(100);
     got(cluster, client)
@@ -48,23 +49,22 @@ fn change(cluster: &mut TestCluster, client: &End, change: AccessChange) -> Vec<
 
 /// Everything that the server tells `client` about rooms, as text.
 fn told_of_rooms(cluster: &mut TestCluster, client: &End, is_member: bool) -> String {
-    let ask = |message_type| Message::of(message_type, "").with_id("q");
+    let ask = |type_name| Envelope::typed(type_name, "").with_id("q");
     let search = DiscoveryContent::Client { cluster: "test".into(), padding: String::new() };
-    let mut questions = vec![
-        ask(Kind::Status),
-        ask(Kind::Status).in_room("team"),
-        ask(Kind::Discovery).with_content(&search),
-    ];
+    let mut questions =
+        vec![ask("STATUS"), ask("STATUS").in_room("team"), ask("DISCOVERY").with_content(&search)];
     if is_member {
-        questions.push(ask(Kind::Stats));
+        questions.push(ask("STATS"));
         let names = Some(vec!["mona".into()]);
         let users = UsersRequest { names, ..UsersRequest::default() };
-        questions.push(ask(Kind::Users).with_content(&users));
+        questions.push(ask("USERS").with_content(&users));
     }
     let mut told = String::new();
     for question in questions {
         cluster.say(client, question);
-        told.extend(cluster.take(client).iter().map(|msg| format!("{:?}", msg.content)));
+        told.extend(
+            cluster.take(client).iter().map(|msg| serde_json::to_string(&msg.content).unwrap()),
+        );
     }
     told
 }
@@ -160,7 +160,7 @@ fn who_is_kicked_out_of_a_private_room_needs_another_invitation() {
         change(&mut cluster, &mona, AccessChange::Invite("bob".parse().unwrap()));
         assert_eq!(enter(&mut cluster, &bob), ["ACK"]);
         let kick = Kick { user: "bob".parse().unwrap(), reason: String::new() };
-        let msg = Message::of(Kind::Kick, "").with_id("k").in_room("team");
+        let msg = Envelope::typed("KICK", "").with_id("k").in_room("team");
         cluster.say(&mona, msg.with_content(&kick));
         cluster.advance(100);
         assert_eq!(got(&mut cluster, &bob), ["KICK"]);
@@ -200,26 +200,26 @@ fn in_a_read_only_room_moderators_and_invited_accounts_write_and_in_an_archived_
 #[test]
 fn who_may_only_read_a_room_does_not_change_it() {
     let (mut cluster, [_, mona, _, eve]) = with_clients();
-    let said = |cluster: &mut TestCluster, client: &End, message_type, content| {
-        let msg = Message::of(message_type, "").with_id("x").in_room("team");
-        cluster.say(client, Message { content, ..msg });
+    let said = |cluster: &mut TestCluster, client: &End, type_name, content: Value| {
+        let msg = Envelope::typed(type_name, "").with_id("x").in_room("team");
+        cluster.say(client, msg.with_content(&content));
         cluster.advance(100);
         got(cluster, client).pop().unwrap()
     };
-    let topic = Content::object(&TopicChange { text: "noise".into() });
-    let rule = |rule| Content::object(&Mode { change: ModeChange::Rule(rule) });
+    let topic = json!(TopicChange { text: "noise".into() });
+    let rule = |rule| json!(Mode { change: ModeChange::Rule(rule) });
     change(&mut cluster, &mona, AccessChange::ReadOnly);
     assert_eq!(enter(&mut cluster, &eve), ["ACK"], "the first user in the room");
     let refused = "ERROR NOT_ALLOWED";
-    assert_eq!(said(&mut cluster, &eve, Kind::Topic, topic.clone()), refused);
-    assert_eq!(said(&mut cluster, &eve, Kind::Mode, rule(Rule::InviteOnly)), refused);
+    assert_eq!(said(&mut cluster, &eve, "TOPIC", topic.clone()), refused);
+    assert_eq!(said(&mut cluster, &eve, "MODE", rule(Rule::InviteOnly)), refused);
     change(&mut cluster, &mona, AccessChange::Open);
-    assert_eq!(said(&mut cluster, &eve, Kind::Mode, rule(Rule::InviteOnly)), refused);
+    assert_eq!(said(&mut cluster, &eve, "MODE", rule(Rule::InviteOnly)), refused);
     enter(&mut cluster, &mona);
     let ban = rule(Rule::Ban("eve".into()));
-    assert_eq!(said(&mut cluster, &mona, Kind::Mode, ban), "ACK x");
-    assert_eq!(said(&mut cluster, &eve, Kind::Topic, topic.clone()), refused);
-    assert_eq!(said(&mut cluster, &mona, Kind::Topic, topic), "ACK x");
+    assert_eq!(said(&mut cluster, &mona, "MODE", ban), "ACK x");
+    assert_eq!(said(&mut cluster, &eve, "TOPIC", topic.clone()), refused);
+    assert_eq!(said(&mut cluster, &mona, "TOPIC", topic), "ACK x");
 }
 
 #[test]
@@ -228,7 +228,7 @@ fn a_secret_room_is_hidden_from_everybody_who_is_not_in_it() {
     enter(&mut cluster, &mona);
     assert!(told_of_rooms(&mut cluster, &eve, true).contains("team"));
     let change = ModeChange::Rule(Rule::Secret);
-    let msg = Message::of(Kind::Mode, "").with_id("x").in_room("team");
+    let msg = Envelope::typed("MODE", "").with_id("x").in_room("team");
     cluster.say(&mona, msg.with_content(&Mode { change }));
     cluster.advance(100);
     let told = told_of_rooms(&mut cluster, &eve, true);
@@ -251,7 +251,7 @@ fn a_member_cannot_shut_a_moderator_out_of_a_private_room() {
     let eve = log_in(&mut cluster, "eve");
     enter(&mut cluster, &eve);
     let kick = Kick { user: "mona".parse().unwrap(), reason: String::new() };
-    cluster.say(&eve, Message::of(Kind::Kick, "").with_id("k").in_room("team").with_content(&kick));
+    cluster.say(&eve, Envelope::typed("KICK", "").with_id("k").in_room("team").with_content(&kick));
     cluster.advance(100);
     assert_eq!(got(&mut cluster, &eve), ["ERROR NOT_ALLOWED"]);
 }

@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::domain::Token;
-use crate::domain::content::{AccountContent, ErrorContent, NewLogin, NewToken, Role};
+use crate::protocol::Refusal;
+use crate::protocol::content::{AccountContent, NewLogin, NewToken, Role};
 use crate::server::core::presence::SESSIONS_MAX;
 use crate::server::test_cluster::add_account;
 
@@ -34,11 +35,11 @@ pub(super) fn welcomed(cluster: &mut TestCluster, client: &End) -> String {
 
 fn answer_heartbeats(cluster: &mut TestCluster, client: &End) {
     if codes(&cluster.take(client)).iter().any(|code| code == "HEARTBEAT") {
-        cluster.say(client, Message::of(Kind::Heartbeat, ""));
+        cluster.say(client, Envelope::typed("HEARTBEAT", ""));
     }
 }
 
-fn error(cluster: &mut TestCluster, client: &End) -> ErrorContent {
+fn error(cluster: &mut TestCluster, client: &End) -> Refusal {
     let told = cluster.take(client);
     assert!(told.len() == 1 && cluster.is_closed(client), "{told:?}");
     told[0].content.parse().unwrap()
@@ -48,7 +49,7 @@ fn error(cluster: &mut TestCluster, client: &End) -> ErrorContent {
 fn a_wrong_password_creates_no_account_and_the_right_one_is_not_in_the_log() {
     let mut cluster = open();
     let alice = hello(&mut cluster, "alice", &with_password("s", "typo"));
-    assert_eq!(error(&mut cluster, &alice).code, "WRONG_PASSWORD");
+    assert_eq!(error(&mut cluster, &alice).code.as_str(), "WRONG_PASSWORD");
     assert_eq!(tell(&cluster, "n1"), [""; 0]);
     cluster.account("n1", "alice", "sesame");
     let alice = hello(&mut cluster, "alice", &with_password("s", "sesame"));
@@ -59,9 +60,9 @@ fn a_wrong_password_creates_no_account_and_the_right_one_is_not_in_the_log() {
     assert_eq!(got(&mut cluster, &alice), ["ACK", "CHAT a", "ACK a"]);
     cluster.hang_up(&alice);
     let eve = hello(&mut cluster, "alice", &with_password("t", "guess"));
-    assert_eq!(error(&mut cluster, &eve).code, "WRONG_PASSWORD");
+    assert_eq!(error(&mut cluster, &eve).code.as_str(), "WRONG_PASSWORD");
     let eve = hello(&mut cluster, "alice", &joining("t"));
-    assert_eq!(error(&mut cluster, &eve).code, "PASSWORD_NEEDED");
+    assert_eq!(error(&mut cluster, &eve).code.as_str(), "PASSWORD_NEEDED");
     let kept = entries(&cluster, "n1").iter().map(|entry| entry.serialize()).collect::<String>();
     assert!(kept.contains("$argon2id$") && !kept.contains("sesame"), "{kept}");
 }
@@ -103,7 +104,7 @@ fn without_guests_everyone_needs_an_account_and_nobody_learns_who_has_one() {
     cluster.account("n1", "alice", "sesame");
     for name in ["alice", "mallory"] {
         let without = hello(&mut cluster, name, &joining("t"));
-        assert_eq!(error(&mut cluster, &without).code, "PASSWORD_NEEDED", "{name}");
+        assert_eq!(error(&mut cluster, &without).code.as_str(), "PASSWORD_NEEDED", "{name}");
     }
     let wrong = hello(&mut cluster, "alice", &with_password("t", "guess"));
     let wrong = error(&mut cluster, &wrong);
@@ -122,7 +123,7 @@ fn without_guests_the_pause_of_an_address_is_the_same_for_all_names() {
         let (id, conn) = cluster.connect("n1");
         let addr = ([192, 0, 2, 1], 1).into();
         cluster.step(&id, |node, step| node.handle_join(conn, addr, None, step));
-        let join = Message::of(Kind::ClientJoin, name).with_id("hello");
+        let join = Envelope::typed("CLIENT_JOIN", name).with_id("hello");
         cluster.say(&(id.clone(), conn), join.with_content(&with_password(session, password)));
         got(&mut cluster, &(id, conn))
     };
@@ -140,8 +141,8 @@ fn a_password_in_a_wrong_field_is_not_quoted() {
     let mut cluster = open();
     let client = cluster.connect("n1");
     let content = serde_json::json!({ "since": "sesame" });
-    cluster.say(&client, Message::of(Kind::ClientJoin, "alice").with_content(&content));
-    let told = format!("{:?}", cluster.take(&client));
+    cluster.say(&client, Envelope::typed("CLIENT_JOIN", "alice").with_content(&content));
+    let told: String = cluster.take(&client).iter().map(Envelope::serialize).collect();
     assert!(told.contains("INVALID_FIELD") && !told.contains("sesame"), "{told}");
 }
 
@@ -158,9 +159,9 @@ fn a_session_that_showed_the_password_comes_back_with_its_secret_alone() {
     cluster.hang_up(&alice);
     // Another session needs the password, even for the same user. So does this one under another name.
     let eve = hello(&mut cluster, "alice", &joining("t"));
-    assert_eq!(error(&mut cluster, &eve).code, "PASSWORD_NEEDED");
+    assert_eq!(error(&mut cluster, &eve).code.as_str(), "PASSWORD_NEEDED");
     let eve = hello(&mut cluster, "eve", &joining("s"));
-    assert_eq!(error(&mut cluster, &eve).code, "SESSION_EXPIRED");
+    assert_eq!(error(&mut cluster, &eve).code.as_str(), "SESSION_EXPIRED");
 }
 
 #[test]
@@ -198,7 +199,7 @@ fn who_guesses_has_to_pause_and_is_told_how_long() {
         error(cluster, &eve)
     };
     for _ in 0..4 {
-        assert_eq!(guess(&mut cluster).code, "WRONG_PASSWORD");
+        assert_eq!(guess(&mut cluster).code.as_str(), "WRONG_PASSWORD");
     }
     let refused = guess(&mut cluster);
     assert_eq!((refused.code.as_str(), refused.retry_after_s), ("TOO_MANY_LOGINS", Some(1)));
@@ -210,7 +211,7 @@ fn who_guesses_has_to_pause_and_is_told_how_long() {
     let alice = hello(&mut cluster, "alice", &joining("s"));
     welcomed(&mut cluster, &alice);
     cluster.advance(1000);
-    assert_eq!(guess(&mut cluster).code, "WRONG_PASSWORD");
+    assert_eq!(guess(&mut cluster).code.as_str(), "WRONG_PASSWORD");
     let status = cluster.step(&"n1".into(), |node, step| node.status_for_operator("", step));
     let logins = status.logins.unwrap();
     assert_eq!((logins.waiting, logins.refused, logins.wrong), (0, 1, 5));
@@ -254,17 +255,17 @@ fn an_invitation_lets_its_owner_choose_a_password_once() {
     assert_eq!(cluster.manage("n1", &add("alice")), ["ACCOUNT"]);
     assert_eq!(cluster.manage("n1", &add("alice")), ["ACCOUNT"], "the same request again");
     let choose = |session: &str, new_password: Option<&str>| ClientJoin {
-        new_password: new_password.map(String::from),
+        new_password: new_password.map(Into::into),
         ..with_password(session, &invitation.reveal())
     };
     let alice = hello(&mut cluster, "alice", &choose("s", None));
-    assert_eq!(error(&mut cluster, &alice).code, "CHOOSE_PASSWORD");
+    assert_eq!(error(&mut cluster, &alice).code.as_str(), "CHOOSE_PASSWORD");
     let alice = hello(&mut cluster, "alice", &choose("s", Some("short")));
     assert_eq!(got(&mut cluster, &alice), ["ERROR INVALID_FIELD"]);
     let alice = hello(&mut cluster, "alice", &choose("s", Some("open sesame")));
     welcomed(&mut cluster, &alice);
     let eve = hello(&mut cluster, "alice", &choose("t", Some("my password")));
-    assert_eq!(error(&mut cluster, &eve).code, "WRONG_PASSWORD", "it is used up");
+    assert_eq!(error(&mut cluster, &eve).code.as_str(), "WRONG_PASSWORD", "it is used up");
     let phone = hello(&mut cluster, "alice", &with_password("u", "open sesame"));
     welcomed(&mut cluster, &phone);
     assert_eq!(cluster.manage("n1", &add("bob")), ["ACCOUNT"]);
@@ -272,7 +273,7 @@ fn an_invitation_lets_its_owner_choose_a_password_once() {
     let carol = cluster.member("n1", "carol", "lobby");
     cluster.chat(&carol, "lobby", "time passes");
     let late = hello(&mut cluster, "bob", &choose("v", Some("open sesame")));
-    assert_eq!(error(&mut cluster, &late).code, "WRONG_PASSWORD", "it has expired");
+    assert_eq!(error(&mut cluster, &late).code.as_str(), "WRONG_PASSWORD", "it has expired");
 }
 
 #[test]
@@ -350,7 +351,7 @@ fn a_password_counts_for_no_other_name_on_the_same_connection() {
     assert_eq!(got(&mut cluster, &eve).last().unwrap(), "ERROR TOO_MANY_LOGINS");
     cluster.open(&eve);
     let join = with_password("a", "a guess");
-    let join = Message::of(Kind::ClientJoin, "alice").with_id("hello").with_content(&join);
+    let join = Envelope::typed("CLIENT_JOIN", "alice").with_id("hello").with_content(&join);
     cluster.say(&eve, join);
     let hashed = job
         .run(&[1; 16], &mut crate::server::replicated_log::login::password::HashMemory::default());
@@ -369,7 +370,7 @@ fn only_admins_and_operators_manage_accounts() {
         ["ERROR CHANGE_REFUSED"]
     );
     let ask = |cluster: &mut TestCluster, client: &End, content: &AccountContent| {
-        let msg = Message::of(Kind::Account, "").with_id("m").with_content(content);
+        let msg = Envelope::typed("ACCOUNT", "").with_id("m").with_content(content);
         cluster.say(client, msg);
         cluster.advance(100);
         cluster.take(client)
@@ -431,7 +432,7 @@ fn an_account_has_only_so_many_sessions_even_if_they_log_in_at_once() {
     let count = |wanted: &str| told.iter().filter(|codes| **codes == [wanted]).count();
     assert_eq!((count("ACK"), count("ERROR TOO_MANY_LOGINS")), (SESSIONS_MAX, 5), "{told:?}");
     let late = log_in(&mut cluster, SESSIONS_MAX + 5);
-    assert_eq!(error(&mut cluster, &late).code, "TOO_MANY_LOGINS");
+    assert_eq!(error(&mut cluster, &late).code.as_str(), "TOO_MANY_LOGINS");
     let status = cluster.step(&"n1".into(), |node, step| node.status_for_operator("", step));
     assert_eq!(status.logins.unwrap().refused, 6);
     let known = told.iter().position(|codes| *codes == ["ACK"]).unwrap();
@@ -464,7 +465,7 @@ fn a_change_that_arrives_after_a_later_one_does_nothing() {
         |cluster: &TestCluster| cluster.node("n1").log_engine().unwrap().storage.applied();
     let set = |cluster: &mut TestCluster, role, known| {
         let change = AccountContent::Role { name: "alice".parse().unwrap(), role };
-        let mut msg = Message::of(Kind::Account, "").with_id("a").with_content(&change);
+        let mut msg = Envelope::typed("ACCOUNT", "").with_id("a").with_content(&change);
         msg.position = Some(Position::Sequence(known));
         let operator = cluster.connect("n1");
         cluster.say(&operator, msg);

@@ -1,7 +1,7 @@
 //! Old messages in the store: clients notice nothing of it, and a server gets from the others what it lacks.
 
 use super::*;
-use crate::domain::{Content, Kind, NodeId};
+use crate::domain::NodeId;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::replicated_log::LogEngine;
 use crate::server::settings::{NodeConfig, Retain};
@@ -58,7 +58,7 @@ fn replayed(cluster: &mut TestCluster, id: &str, name: &str) -> Vec<String> {
     let client = cluster.client(id, name);
     cluster.join(&client, "lobby", JoinRoom { history: Some(1000), ..JoinRoom::default() });
     cluster.advance(3000);
-    let chats = cluster.take(&client).into_iter().filter(|it| it.kind() == Kind::Chat);
+    let chats = cluster.take(&client).into_iter().filter(|it| it.type_name() == "CHAT");
     chats.map(|msg| msg.message_id).collect()
 }
 
@@ -82,7 +82,7 @@ fn a_restarted_server_reads_old_messages_from_its_store_and_a_request_waits_for_
     let asked = HistoryRequest { before: Some(20), last: Some(3), ..HistoryRequest::default() };
     cluster.say(
         &bob,
-        Message::of(Kind::History, "").with_id("h").in_room("lobby").with_content(&asked),
+        Envelope::typed("HISTORY", "").with_id("h").in_room("lobby").with_content(&asked),
     );
     cluster.advance(500);
     assert_eq!(got(&mut cluster, &bob), ["HEARTBEAT"]);
@@ -117,9 +117,8 @@ fn a_wiped_server_has_the_leaders_snapshot_only_when_it_has_the_blocks() {
     let (mut cluster, alice) = with_history(&IDS);
     // More than one answer holds.
     let mut rng = fastrand::Rng::with_seed(1);
-    let mut long = Message::of(Kind::Chat, "").with_id("m60").in_room("lobby");
-    long.content =
-        Content::Text(std::iter::repeat_with(|| rng.alphabetic()).take(600_000).collect());
+    let text: String = std::iter::repeat_with(|| rng.alphabetic()).take(600_000).collect();
+    let long = Envelope::typed("CHAT", "").with_id("m60").in_room("lobby").with_content(&text);
     cluster.say(&alice, long);
     say(&mut cluster, &alice, 61..130);
     cluster.crash("n2");
@@ -258,7 +257,7 @@ fn a_client_whose_replay_waits_is_told_if_a_snapshot_has_dropped_its_messages() 
 fn a_leader_that_skips_entries_takes_their_repeats() {
     let (mut cluster, alice) = with_history(&IDS);
     let index = engine(&cluster, "n1").storage.applied();
-    let react = Message::of(Kind::React, "alice").with_id("r").in_room("lobby");
+    let react = Envelope::typed("REACT", "alice").with_id("r").in_room("lobby");
     let react = react.with_content(&serde_json::json!({"index": index, "emoji": "👍"}));
     let block = blocks_with(&cluster, "n3", "text of m7")[0];
     cluster.restart("n3");

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::domain::Token;
-use crate::domain::content::operation::ClockJump;
-use crate::domain::content::{AccountContent, NewToken};
+use crate::protocol::content::operation::ClockJump;
+use crate::protocol::content::{AccountContent, NewToken};
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::settings::Retain;
 
@@ -60,7 +60,7 @@ impl Chat {
         self.requests += 1;
         let secret = Secret::named(&format!("session {}", self.requests));
         let join = json!({"password": Token::new([1; 16]).reveal(), "secret": secret});
-        let (alice, hello) = (self.cluster.connect("n1"), Message::of(Kind::ClientJoin, "alice"));
+        let (alice, hello) = (self.cluster.connect("n1"), Envelope::typed("CLIENT_JOIN", "alice"));
         self.cluster.say(&alice, hello.with_id("hello").with_content(&join));
         self.cluster.join(&alice, "lobby", JoinRoom { history: Some(0), ..JoinRoom::default() });
         self.cluster.advance(300);
@@ -72,7 +72,7 @@ impl Chat {
         let id = format!("r{}", self.requests);
         let request =
             json!({"type": kind, "message_id": id, "room_id": room_id, "content": content});
-        self.cluster.say(end, Message::deserialize(&request.to_string()).unwrap());
+        self.cluster.say(end, Envelope::deserialize(&request.to_string()).unwrap());
         self.cluster.advance(300);
         let answer =
             json!(self.cluster.take(end).iter().rfind(|msg| msg.message_id == id).unwrap());
@@ -306,7 +306,7 @@ fn a_login_that_only_seemed_to_expire_works_again_after_the_correction() {
 #[test]
 fn a_browser_whose_login_only_seems_to_have_expired_is_asked_to_try_again() {
     let mut chat = Chat::new(&["n1"], false);
-    let (person, hello) = (chat.cluster.connect("n1"), Message::of(Kind::ClientJoin, "alice"));
+    let (person, hello) = (chat.cluster.connect("n1"), Envelope::typed("CLIENT_JOIN", "alice"));
     let join = json!({"password": "sesame", "secret": Secret::named("browser")});
     chat.cluster.say(&person, hello.with_content(&join));
     chat.cluster.advance(300);
@@ -316,7 +316,7 @@ fn a_browser_whose_login_only_seems_to_have_expired_is_asked_to_try_again() {
         chat.requests += 1;
         let secret = Secret::named(&format!("session {}", chat.requests));
         let join = json!({"password": Token::new([2; 16]).reveal(), "secret": secret});
-        let (alice, hello) = (chat.cluster.connect("n1"), Message::of(Kind::ClientJoin, "alice"));
+        let (alice, hello) = (chat.cluster.connect("n1"), Envelope::typed("CLIENT_JOIN", "alice"));
         chat.cluster.say(&alice, hello.with_id("hello").with_content(&join));
         chat.cluster.advance(300);
         let answer = json!(chat.cluster.take(&alice).iter().find(|msg| msg.message_id == "hello"));
@@ -368,7 +368,7 @@ fn connected_clients_get_the_new_time() {
     chat.cluster.set_wall_unconfirmed(TODAY_MS - DAY_MS);
     chat.cluster.advance(100);
     let told = chat.cluster.take(&alice);
-    let beat = told.iter().rfind(|msg| msg.kind() == Kind::Heartbeat).unwrap();
+    let beat = told.iter().rfind(|msg| msg.type_name() == "HEARTBEAT").unwrap();
     assert_eq!(beat.timestamp, Some(chat.state().log_time_ms()));
     assert!(beat.timestamp < Some(TODAY_MS));
 }

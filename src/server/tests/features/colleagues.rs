@@ -21,11 +21,12 @@ mod ways_in;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::domain::content::Role;
-use crate::domain::{Index, Kind};
+use crate::domain::Index;
+use crate::protocol::content::Role;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::settings::NodeConfig;
 use crate::server::test_cluster::add_account;
+use crate::testing::message_types;
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
 
@@ -72,7 +73,7 @@ impl Team {
 
     fn log_in(&mut self, user: &End, name: &str, mut join: Value) -> Vec<String> {
         join["accepts"] = json!(["UPDATE", "TYPING", "ROOMS", "PEOPLE", "LATER"]);
-        let hello = Message::of(Kind::ClientJoin, name).with_id("hello");
+        let hello = Envelope::typed("CLIENT_JOIN", name).with_id("hello");
         self.cluster.say(user, hello.with_content(&join));
         self.cluster.advance(300);
         got(&mut self.cluster, user)
@@ -86,7 +87,7 @@ impl Team {
         (kind, room, content): (&str, &str, Value),
     ) -> Vec<Value> {
         let request = json!({"type": kind, "message_id": id, "room_id": room, "content": content});
-        self.cluster.say(user, Message::deserialize(&request.to_string()).unwrap());
+        self.cluster.say(user, Envelope::deserialize(&request.to_string()).unwrap());
         self.cluster.advance(100);
         self.take(user)
     }
@@ -171,22 +172,22 @@ fn updates_in(told: &[Value]) -> Vec<(Index, Value)> {
 fn a_ring_refuses_each_type_and_keeps_the_connection() {
     let mut cluster = TestCluster::of(&["n1"]);
     let alice = cluster.member("n1", "alice", "lobby");
-    for kind in Kind::ALL.iter().filter(|kind| kind.rules().since.is_some()) {
-        cluster.say(&alice, Message::of(*kind, "").with_id("x").in_room("lobby"));
+    for kind in message_types::all().into_iter().filter(|kind| !message_types::is_of_0_2(kind)) {
+        cluster.say(&alice, Envelope::typed(kind, "").with_id("x").in_room("lobby"));
         let code = if matches!(
             kind,
-            Kind::Update
-                | Kind::FileSynced
-                | Kind::Upgrade
-                | Kind::Settings
-                | Kind::Migrate
-                | Kind::Rules0_6
-                | Kind::Rules0_7
-                | Kind::Rules0_8
-                | Kind::Rules0_9
-                | Kind::Certificate
-                | Kind::Enrol
-                | Kind::Site
+            "UPDATE"
+                | "FILE_SYNCED"
+                | "UPGRADE"
+                | "SETTINGS"
+                | "MIGRATE"
+                | "RULES_0_6"
+                | "RULES_0_7"
+                | "RULES_0_8"
+                | "RULES_0_9"
+                | "CERTIFICATE"
+                | "ENROL"
+                | "SITE"
         ) {
             "UNEXPECTED_TYPE"
         } else {
@@ -201,11 +202,11 @@ fn an_error_names_the_type_that_came_too_early_or_is_not_for_clients() {
     let mut cluster = TestCluster::of(&["n1"]);
     let (stranger, alice) = (cluster.connect("n1"), cluster.member("n1", "alice", "lobby"));
     for (client, kind, reason) in [
-        (&stranger, Kind::Search, "SEARCH came before CLIENT_JOIN; send CLIENT_JOIN first"),
-        (&stranger, Kind::Edit, "EDIT came before CLIENT_JOIN; send CLIENT_JOIN first"),
-        (&alice, Kind::Update, "clients cannot send UPDATE"),
+        (&stranger, "SEARCH", "SEARCH came before CLIENT_JOIN; send CLIENT_JOIN first"),
+        (&stranger, "EDIT", "EDIT came before CLIENT_JOIN; send CLIENT_JOIN first"),
+        (&alice, "UPDATE", "clients cannot send UPDATE"),
     ] {
-        cluster.say(client, Message::of(kind, "").with_id("x"));
+        cluster.say(client, Envelope::typed(kind, "").with_id("x"));
         let error: Value = cluster.take(client).pop().unwrap().content.parse().unwrap();
         assert_eq!(error["reason"], reason);
     }

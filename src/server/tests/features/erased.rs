@@ -2,7 +2,7 @@
 
 use super::accounts::{welcomed, with_password};
 use super::*;
-use crate::domain::content::{AccountContent, TopicChange};
+use crate::protocol::content::{AccountContent, TopicChange};
 use crate::server::settings::ERASE_WITHIN;
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
@@ -64,7 +64,7 @@ fn the_messages_of_a_removed_account_are_deleted_although_the_leader_dies() {
     }
     cluster.chat(&alice, "alice+bob", "private");
     cluster.chat(&bob, "lobby", "of-bob");
-    let topic = Message::of(Kind::Topic, "").with_id("t").in_room("zoo");
+    let topic = Envelope::typed("TOPIC", "").with_id("t").in_room("zoo");
     cluster.say(&alice, topic.with_content(&TopicChange { text: "tea".into() }));
     cluster.advance(100);
     assert_eq!(
@@ -94,5 +94,5 @@ fn the_messages_of_a_removed_account_are_deleted_although_the_leader_dies() {
     );
     assert!(got(&mut cluster, &next_owner).iter().filter(|code| *code != "HEARTBEAT").eq(["ACK"]));
     let told = cluster.take(&bob);
-    assert_eq!(told.iter().filter(|msg| msg.kind() == Kind::Delete).count(), 201);
+    assert_eq!(told.iter().filter(|msg| msg.type_name() == "DELETE").count(), 201);
 }

@@ -1,35 +1,34 @@
 //! Every request of a client works through a server that does not lead.
 
 use super::*;
-use crate::domain::content::{HistoryPage, HistoryRequest, Role};
-use crate::domain::message::kind::{Forwarded, Handling};
+use crate::protocol::content::{HistoryPage, HistoryRequest, Role};
 use crate::server::planted::{Planted, plant};
 use crate::server::test_cluster::add_account;
+use crate::testing::message_types;
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
 
 /// The room and the content of a request of this type that succeeds, and the type of its answer.
-fn example(kind: Kind) -> (&'static str, serde_json::Value, Kind) {
-    use Kind::*;
+fn example(kind: &'static str) -> (&'static str, serde_json::Value, &'static str) {
     use serde_json::json;
     match kind {
-        JoinRoom => ("den", json!({}), Ack),
-        LeaveRoom | ClientLeave | Heartbeat => ("lobby", json!({}), Ack),
-        Chat => ("lobby", json!("hello"), Ack),
-        Delete => ("lobby", json!({"target": "first"}), Ack),
-        Topic | Away => ("lobby", json!({"text": "tea"}), Ack),
-        Mode => ("lobby", json!({"change": {"moderator": "bob"}}), Ack),
-        Kick => ("lobby", json!({"user": "bob"}), Ack),
-        Read => ("lobby", json!({"until": 1}), Ack),
-        Rename => ("", json!({"name": "alicia"}), Ack),
-        Account => ("", json!({"kind": "role", "name": "carol", "role": "admin"}), Account),
-        History | Stats | Users | Status | Discovery => ("lobby", json!({}), kind),
+        "JOIN_ROOM" => ("den", json!({}), "ACK"),
+        "LEAVE_ROOM" | "CLIENT_LEAVE" | "HEARTBEAT" => ("lobby", json!({}), "ACK"),
+        "CHAT" => ("lobby", json!("hello"), "ACK"),
+        "DELETE" => ("lobby", json!({"target": "first"}), "ACK"),
+        "TOPIC" | "AWAY" => ("lobby", json!({"text": "tea"}), "ACK"),
+        "MODE" => ("lobby", json!({"change": {"moderator": "bob"}}), "ACK"),
+        "KICK" => ("lobby", json!({"user": "bob"}), "ACK"),
+        "READ" => ("lobby", json!({"until": 1}), "ACK"),
+        "RENAME" => ("", json!({"name": "alicia"}), "ACK"),
+        "ACCOUNT" => ("", json!({"kind": "role", "name": "carol", "role": "admin"}), "ACCOUNT"),
+        "HISTORY" | "STATS" | "USERS" | "STATUS" | "DISCOVERY" => ("lobby", json!({}), kind),
         _ => panic!("add an example of {kind}"),
     }
 }
 
 /// A cluster of `design`, its leader, and a client at a follower that may send `kind`. It made the room `lobby`, and wrote there.
-fn client_of_follower(design: &str, kind: Kind) -> (TestCluster, String, End) {
+fn client_of_follower(design: &str, kind: &'static str) -> (TestCluster, String, End) {
     let mut cluster = TestCluster::default();
     for id in IDS {
         let mut config = config(id, &IDS, 1);
@@ -40,13 +39,13 @@ fn client_of_follower(design: &str, kind: Kind) -> (TestCluster, String, End) {
     let leader = cluster.node("n1").leader_id().unwrap().to_string();
     let follower = IDS.into_iter().find(|id| *id != leader).unwrap();
     let mut join = joining("alice");
-    if kind == Kind::Account {
+    if kind == "ACCOUNT" {
         cluster.manage(&leader, &add_account("alice", "sesame", Role::Admin));
         cluster.account(&leader, "carol", "sesame");
         join.password = Some("sesame".into());
     }
     let alice = cluster.connect(follower);
-    let hello = Message::of(Kind::ClientJoin, "alice").with_id("hello");
+    let hello = Envelope::typed("CLIENT_JOIN", "alice").with_id("hello");
     cluster.say(&alice, hello.with_content(&join));
     cluster.advance(300);
     cluster.join(&alice, "lobby", JoinRoom::default());
@@ -60,24 +59,24 @@ fn client_of_follower(design: &str, kind: Kind) -> (TestCluster, String, End) {
 
 #[test]
 fn every_type_of_request_is_answered_and_its_entry_reaches_the_leader() {
-    let requests = Kind::ALL.iter().filter(|kind| kind.rules().request != Handling::Never);
+    let requests = message_types::all().into_iter().filter(|kind| message_types::is_request(kind));
     // `search` and `colleagues` try the others.
-    let requests = requests.filter(|kind| kind.rules().since.is_none() && **kind != Kind::Search);
-    for (design, &kind) in requests.flat_map(|kind| [("sequencer", kind), ("raft", kind)]) {
+    let requests = requests.filter(|kind| message_types::is_of_0_2(kind) && *kind != "SEARCH");
+    for (design, kind) in requests.flat_map(|kind| [("sequencer", kind), ("raft", kind)]) {
         let (mut cluster, leader, alice) = client_of_follower(design, kind);
         let before = entries(&cluster, &leader).len();
         let (room_id, content, answer) = example(kind);
         let request = serde_json::json!({
             "type": kind, "message_id": "x", "room_id": room_id, "content": content,
         });
-        cluster.say(&alice, Message::deserialize(&request.to_string()).unwrap());
+        cluster.say(&alice, Envelope::deserialize(&request.to_string()).unwrap());
         cluster.advance(300);
         let told = cluster.take(&alice);
         let last = told.iter().rfind(|msg| msg.message_id == "x");
-        assert_eq!(last.map(Message::kind), Some(answer), "{design} {kind}: {told:?}");
+        assert_eq!(last.map(Envelope::type_name), Some(answer), "{design} {kind}: {told:?}");
         let appended: Vec<_> =
-            entries(&cluster, &leader)[before..].iter().map(|it| it.kind()).collect();
-        let is_entry = kind.rules().forwarded != Forwarded::Never;
+            entries(&cluster, &leader)[before..].iter().map(|entry| entry.type_name()).collect();
+        let is_entry = message_types::is_forwarded(kind);
         assert_eq!(appended, Vec::from_iter(is_entry.then_some(kind)), "{design} {kind}");
     }
 }
@@ -85,7 +84,7 @@ fn every_type_of_request_is_answered_and_its_entry_reaches_the_leader() {
 /// Carol's message is committed while the link from the leader to Alice's server is slow. Then Alice reads the room. Returns the number of
 /// messages that she gets, and whether she had to wait for the link.
 fn read_behind_a_slow_link(fault: Option<Planted>) -> (usize, bool) {
-    let (mut cluster, leader, alice) = client_of_follower("raft", Kind::History);
+    let (mut cluster, leader, alice) = client_of_follower("raft", "HISTORY");
     let (follower, carol) = (alice.0.to_string(), cluster.client(&leader, "carol"));
     cluster.join(&carol, "lobby", JoinRoom::default());
     cluster.advance(300);
@@ -98,12 +97,12 @@ fn read_behind_a_slow_link(fault: Option<Planted>) -> (usize, bool) {
     cluster.advance(20);
     assert_eq!(got(&mut cluster, &carol).last().unwrap(), "ACK second");
     println!("  carol writes another one at {leader}, and gets the ACK.");
-    let request = Message::of(Kind::History, "alice").with_id("read").in_room("lobby");
+    let request = Envelope::typed("HISTORY", "alice").with_id("read").in_room("lobby");
     cluster.say(&alice, request.with_content(&HistoryRequest::default()));
     println!("  alice asks {follower} for the history.");
     let answer = |cluster: &mut TestCluster| {
         cluster.advance(20);
-        cluster.take(&alice).into_iter().find(|msg| msg.kind() == Kind::History)
+        cluster.take(&alice).into_iter().find(|msg| msg.type_name() == "HISTORY")
     };
     let at_once = answer(&mut cluster);
     cluster.stall(&leader, &follower, false);
@@ -125,12 +124,12 @@ fn a_read_at_a_follower_waits_for_the_leader() {
 
 #[test]
 fn a_change_that_the_log_refuses_has_its_text_at_the_follower() {
-    let (mut cluster, leader, alice) = client_of_follower("raft", Kind::Account);
+    let (mut cluster, leader, alice) = client_of_follower("raft", "ACCOUNT");
     let before = entries(&cluster, &leader).len();
     let change = serde_json::json!({"kind": "role", "name": "nobody", "role": "admin"});
-    cluster.say(&alice, Message::of(Kind::Account, "").with_id("x").with_content(&change));
+    cluster.say(&alice, Envelope::typed("ACCOUNT", "").with_id("x").with_content(&change));
     cluster.advance(300);
-    let refusal = cluster.take(&alice).into_iter().find(|msg| msg.kind() == Kind::Error).unwrap();
+    let refusal = cluster.take(&alice).into_iter().find(|msg| msg.type_name() == "ERROR").unwrap();
     let content: serde_json::Value = refusal.content.parse().unwrap();
     let sentence = "there is no account with this name";
     assert_eq!(content["reason"], sentence);
@@ -140,18 +139,18 @@ fn a_change_that_the_log_refuses_has_its_text_at_the_follower() {
 
 #[test]
 fn a_server_without_a_majority_says_so_in_its_text() {
-    let (mut cluster, leader, _) = client_of_follower("raft", Kind::Chat);
+    let (mut cluster, leader, _) = client_of_follower("raft", "CHAT");
     let follower = IDS.into_iter().find(|id| *id != leader).unwrap();
     for id in IDS.into_iter().filter(|id| *id != follower) {
         cluster.crash(id);
     }
     cluster.advance(4000);
     let carol = cluster.connect(follower);
-    let hello = Message::of(Kind::ClientJoin, "carol").with_id("hello");
+    let hello = Envelope::typed("CLIENT_JOIN", "carol").with_id("hello");
     cluster.say(&carol, hello.with_content(&joining("carol")));
     cluster.join(&carol, "den", JoinRoom::default());
     cluster.advance(30_000);
-    let refusal = cluster.take(&carol).into_iter().find(|msg| msg.kind() == Kind::Error).unwrap();
+    let refusal = cluster.take(&carol).into_iter().find(|msg| msg.type_name() == "ERROR").unwrap();
     let content: serde_json::Value = refusal.content.parse().unwrap();
     assert!(content["reason"].as_str().unwrap().contains("no majority"), "{content}");
     assert!(content["text"]["key"].as_str().unwrap().starts_with("too few servers"), "{content}");

@@ -4,7 +4,7 @@ use crate::server::chat_state::store::{self, MessageStore as _};
 use std::time::Duration;
 
 use super::*;
-use crate::domain::content::{HistoryStart, Joined};
+use crate::protocol::content::{HistoryStart, Joined};
 use crate::server::settings::Retain;
 
 /// Servers of `design` with a leader. They keep what `retain` says, and save a snapshot after `compact_after` entries.
@@ -47,7 +47,7 @@ fn read(cluster: &mut TestCluster, id: &str, name: &str) -> (Vec<String>, Option
     cluster.advance(300);
     let told = cluster.take(&reader);
     let joined: Joined = told[0].content.parse().unwrap();
-    let chats = told.iter().filter(|msg| msg.kind() == Kind::Chat);
+    let chats = told.iter().filter(|msg| msg.type_name() == "CHAT");
     let ids: Vec<String> = chats.map(|msg| msg.message_id.clone()).collect();
     assert_eq!(joined.history as usize, ids.len());
     cluster.hang_up(&reader);
@@ -133,7 +133,7 @@ fn who_comes_back_is_told_if_it_misses_something_and_only_then() {
     let alice = cluster.member("n1", "alice", "lobby");
     cluster.chat(&alice, "lobby", "a");
     cluster.advance(300);
-    let position = |told: &[Message]| told.iter().rev().find_map(|msg| msg.position.clone());
+    let position = |told: &[Envelope]| told.iter().rev().find_map(|msg| msg.position.clone());
     let at_quiet = position(&cluster.take(&quiet));
     let at_alice = position(&cluster.take(&alice));
     cluster.hang_up(&alice);
@@ -156,10 +156,10 @@ fn who_comes_back_is_told_if_it_misses_something_and_only_then() {
     }
     let since = |cluster: &mut TestCluster, since: u64| {
         let asks = HistoryRequest { since, ..HistoryRequest::default() };
-        let msg = Message::of(Kind::History, "").with_id("h").in_room("lobby");
+        let msg = Envelope::typed("HISTORY", "").with_id("h").in_room("lobby");
         cluster.say(&bob, msg.with_content(&asks));
         let told = cluster.take(&bob);
-        let page = told.iter().find(|msg| msg.kind() == Kind::History);
+        let page = told.iter().find(|msg| msg.type_name() == "HISTORY");
         page.unwrap().content.parse::<HistoryPage>().unwrap()
     };
     let starts = since(&mut cluster, 0).starts.expect("older ones are gone");
@@ -184,7 +184,7 @@ fn who_comes_back_is_told_if_it_misses_private_messages() {
     cluster.hang_up(&bob);
     say(&mut cluster, 1, 10);
     let join = ClientJoin { after, ..joining("bob") };
-    let msg = Message::of(Kind::ClientJoin, "bob").with_id("hello").with_content(&join);
+    let msg = Envelope::typed("CLIENT_JOIN", "bob").with_id("hello").with_content(&join);
     let bob = cluster.connect("n1");
     cluster.fill(&bob);
     cluster.say(&bob, msg);
@@ -200,10 +200,10 @@ fn who_comes_back_is_told_if_it_misses_private_messages() {
     let Some(Position::Sequence(first)) = told[1].position else { panic!("{:?}", told[1]) };
     assert!(first > starts.after, "{first}, {starts:?}");
     // Another guest with the name does not learn that there was a conversation.
-    cluster.say(&bob, Message::of(Kind::ClientLeave, ""));
+    cluster.say(&bob, Envelope::typed("CLIENT_LEAVE", ""));
     let other = hello(&mut cluster, "bob", &joining("another"));
     cluster.advance(100);
-    let ask = Message::of(Kind::History, "").with_id("h").in_room("alice+bob");
+    let ask = Envelope::typed("HISTORY", "").with_id("h").in_room("alice+bob");
     cluster.say(&other, ask.with_content(&HistoryRequest::default()));
     let page: HistoryPage = cluster.take(&other).pop().unwrap().content.parse().unwrap();
     assert_eq!(page, HistoryPage::default());

@@ -5,13 +5,13 @@ use serde_json::{Value, json};
 use super::accounts::{welcomed, with_password};
 use super::*;
 use crate::domain::Token;
-use crate::domain::content::{AccountContent, NewLogin, NewToken};
+use crate::protocol::content::{AccountContent, NewLogin, NewToken};
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
 fn ask(cluster: &mut TestCluster, client: &End, content: Value) -> Vec<String> {
     let id = format!("m{}", entries(cluster, "n1").len());
-    cluster.say(client, Message::of(Kind::Account, "").with_id(id).with_content(&content));
+    cluster.say(client, Envelope::typed("ACCOUNT", "").with_id(id).with_content(&content));
     cluster.advance(100);
     got(cluster, client)
 }

@@ -4,10 +4,11 @@ use super::accounts::{welcomed, with_password};
 use super::three::three;
 use super::*;
 use crate::domain::Token;
-use crate::domain::content::{AccountContent, MemberContent, NewToken, Role, TopicChange};
+use crate::protocol::Refusal;
+use crate::protocol::content::{AccountContent, MemberContent, NewToken, Role, TopicChange};
 
 fn set_topic(cluster: &mut TestCluster, client: &End, text: &str) {
-    let msg = Message::of(Kind::Topic, "").with_id("t").in_room("lobby");
+    let msg = Envelope::typed("TOPIC", "").with_id("t").in_room("lobby");
     cluster.say(client, msg.with_content(&TopicChange { text: text.into() }));
 }
 
@@ -39,7 +40,7 @@ fn a_change_that_reaches_the_leader_late_is_dropped() {
             );
             let remove = MemberContent::Remove { id: "n2".into() };
             let operator = cluster.connect("n1");
-            cluster.say(&operator, Message::of(Kind::Member, "").with_content(&remove));
+            cluster.say(&operator, Envelope::typed("MEMBER", "").with_content(&remove));
         });
         let engine = cluster.node("n3").log_engine().unwrap();
         let is_admin = engine.storage.account("bob").unwrap().role == Role::Admin;
@@ -57,10 +58,11 @@ fn a_change_that_is_forwarded_again_does_not_undo_a_later_one() {
     set_topic(&mut cluster, &alice, "old");
     set_topic(&mut cluster, &bob, "new");
     // As after a new connection.
-    let busy =
-        crate::error::RequestError::NotReady { message_id: String::new(), reason: String::new() };
+    let busy = Refusal::not_ready(String::new());
     let link = ("n1".into(), cluster.nodes[&"n1".into()].peers[&"n3".into()]);
-    cluster.step(&link.0, |node, step| node.process_message(link.1, &busy.to_message("n3"), step));
+    cluster.step(&link.0, |node, step| {
+        node.process_message(link.1, &busy.to_message("n3", "").to_envelope(), step)
+    });
     cluster.run();
     cluster.stall("n3", "n1", false);
     cluster.advance(300);
@@ -77,7 +79,7 @@ fn a_change_does_not_follow_those_that_its_session_made_at_the_next_server() {
     delayed(&mut cluster, 0, |cluster| {
         set_topic(cluster, &alice, "old");
         let alice = cluster.member("n3", "alice", "lobby");
-        let msg = Message::of(Kind::Topic, "").with_id("u").in_room("lobby");
+        let msg = Envelope::typed("TOPIC", "").with_id("u").in_room("lobby");
         cluster.say(&alice, msg.with_content(&TopicChange { text: "new".into() }));
         assert_eq!(topic(cluster), "new");
     });

@@ -2,14 +2,14 @@
 
 use super::three::three;
 use super::*;
-use crate::domain::content::Profile;
+use crate::protocol::content::Profile;
 
 /// Joins as `name` with a client that keeps no positions. Returns since when its user has missed messages.
 fn join(cluster: &mut TestCluster, id: &str, name: &str, is_bot: bool) -> (End, Option<u64>) {
     let client = cluster.connect(id);
     let profile = Profile { has_no_positions: true, is_bot, ..Profile::default() };
     let join = ClientJoin { profile: Some(profile), ..ClientJoin::default() };
-    let msg = Message::of(Kind::ClientJoin, name).with_id("hello").with_content(&join);
+    let msg = Envelope::typed("CLIENT_JOIN", name).with_id("hello").with_content(&join);
     cluster.say(&client, msg);
     cluster.advance(300);
     let welcome: Welcome = cluster.take(&client)[0].content.parse().unwrap();
@@ -31,7 +31,7 @@ fn a_client_without_positions_learns_since_when_its_user_missed_messages() {
     let (alice, missed) = join(&mut cluster, "n1", "alice", false);
     assert_eq!(missed, None, "she was never here");
     let seen = say(&mut cluster, &bob, "a");
-    cluster.say(&alice, Message::of(Kind::ClientLeave, ""));
+    cluster.say(&alice, Envelope::typed("CLIENT_LEAVE", ""));
     cluster.advance(300);
     let unseen = say(&mut cluster, &bob, "b");
     let (_, missed) = join(&mut cluster, "n1", "alice", false);
@@ -55,7 +55,7 @@ fn who_did_not_answer_has_missed_what_came_since_and_a_program_misses_nothing() 
     let unseen = say(&mut cluster, &bob, "a");
     for _ in 0..5 {
         cluster.advance(8000);
-        cluster.say(&bob, Message::of(Kind::Heartbeat, ""));
+        cluster.say(&bob, Envelope::typed("HEARTBEAT", ""));
     }
     assert!(cluster.is_closed(&silent) && cluster.is_closed(&bot));
     let (_, missed) = join(&mut cluster, "n1", "alice", false);

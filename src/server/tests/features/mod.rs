@@ -19,10 +19,11 @@ mod raft;
 mod search;
 mod three;
 
-use crate::domain::content::{
+use crate::domain::Secret;
+use crate::protocol::content::{
     ClientJoin, Deletion, HistoryPage, HistoryRequest, JoinRoom, Position, Statistics, Welcome,
 };
-use crate::domain::{Entry, Kind, Message, Secret};
+use crate::protocol::{Entry, Envelope};
 use crate::server::chat_state::SESSION_KEPT_MS;
 use crate::server::settings::Admission;
 use crate::server::test_cluster::{End, TestCluster, codes, config, got};
@@ -55,19 +56,19 @@ fn tell(cluster: &TestCluster, id: &str) -> Vec<String> {
         Some(_) => entry.room_id.clone(),
         None => entry.message_id.clone(),
     };
-    let told = told.iter().map(|entry| format!("{} {}", entry.kind(), name(entry)));
+    let told = told.iter().map(|entry| format!("{} {}", entry.type_name(), name(entry)));
     told.map(|text| text.trim().to_string()).collect()
 }
 
 fn delete(cluster: &mut TestCluster, client: &End, id: &str, target: &str) {
     let deletion = Deletion { target: target.into(), ..Deletion::default() };
-    let msg = Message::of(Kind::Delete, "").with_id(id).in_room("lobby");
+    let msg = Envelope::typed("DELETE", "").with_id(id).in_room("lobby");
     cluster.say(client, msg.with_content(&deletion));
 }
 
 fn hello(cluster: &mut TestCluster, name: &str, join: &ClientJoin) -> End {
     let client = cluster.connect("n1");
-    let msg = Message::of(Kind::ClientJoin, name).with_id("hello").with_content(join);
+    let msg = Envelope::typed("CLIENT_JOIN", name).with_id("hello").with_content(join);
     cluster.say(&client, msg);
     client
 }
@@ -143,7 +144,7 @@ fn a_session_that_stays_connected_does_not_expire() {
             cluster.advance(20_000);
             for client in [&alice, &bob] {
                 // Both confirm that they are still connected.
-                cluster.say(client, Message::of(Kind::Heartbeat, ""));
+                cluster.say(client, Envelope::typed("HEARTBEAT", ""));
             }
         }
         cluster.chat(&bob, "lobby", &format!("b{hours}"));
@@ -182,7 +183,7 @@ fn a_stored_message_that_is_repeated_after_leaving_is_acknowledged_and_a_new_one
     let (alice, bob) =
         (cluster.member("n1", "alice", "lobby"), cluster.member("n1", "bob", "lobby"));
     cluster.chat(&alice, "lobby", "old");
-    cluster.say(&alice, Message::of(Kind::LeaveRoom, "").with_id("leave").in_room("lobby"));
+    cluster.say(&alice, Envelope::typed("LEAVE_ROOM", "").with_id("leave").in_room("lobby"));
     cluster.take(&alice);
     cluster.take(&bob);
     for id in ["old", "new"] {
@@ -231,7 +232,7 @@ fn who_comes_back_learns_what_was_deleted_and_who_comes_anew_sees_what_is_left()
     cluster.advance(100);
     let told = cluster.take(&bob);
     assert_eq!(codes(&told), ["ACK", "ACK", "DELETE", "CHAT e"], "f came and went unseen");
-    let joined: crate::domain::content::Joined = told[1].content.parse().unwrap();
+    let joined: crate::protocol::content::Joined = told[1].content.parse().unwrap();
     assert_eq!((joined.history, told[2].message_id.as_str()), (2, "b"));
     let carol = cluster.client("n1", "carol");
     cluster.join(&carol, "lobby", JoinRoom { history: Some(2), ..JoinRoom::default() });
@@ -246,8 +247,10 @@ fn the_history_since_a_time_comes_in_pages() {
     let long = "x".repeat(12_000);
     let mut at = Vec::new();
     for n in 0..8 {
-        let mut msg = Message::of(Kind::Chat, "").with_id(format!("m{n}")).in_room("lobby");
-        msg.content = long.as_str().into();
+        let msg = Envelope::typed("CHAT", "")
+            .with_id(format!("m{n}"))
+            .in_room("lobby")
+            .with_content(&long);
         cluster.say(&alice, msg);
         cluster.advance(100);
         at.push(cluster.take(&alice)[0].timestamp.unwrap());
@@ -255,10 +258,10 @@ fn the_history_since_a_time_comes_in_pages() {
     let mut asked = HistoryRequest { since: at[2], ..HistoryRequest::default() };
     let (mut ids, mut pages) = (Vec::new(), 0);
     loop {
-        let msg = Message::of(Kind::History, "").with_id("h").in_room("lobby");
+        let msg = Envelope::typed("HISTORY", "").with_id("h").in_room("lobby");
         cluster.say(&alice, msg.with_content(&asked));
         let answer = cluster.take(&alice).pop().unwrap();
-        assert_eq!(answer.kind(), Kind::History);
+        assert_eq!(answer.type_name(), "HISTORY");
         let page: HistoryPage = answer.content.parse().unwrap();
         assert!(page.messages.iter().all(|msg| msg.position.is_none() && msg.session.is_none()));
         ids.extend(page.messages.into_iter().map(|msg| msg.message_id));
@@ -280,7 +283,7 @@ fn statistics_count_what_is_kept() {
     }
     delete(&mut cluster, &alice, "d", "a");
     cluster.take(&alice);
-    cluster.say(&alice, Message::of(Kind::Stats, "").with_id("s"));
+    cluster.say(&alice, Envelope::typed("STATS", "").with_id("s"));
     let statistics: Statistics = cluster.take(&alice)[0].content.parse().unwrap();
     let Statistics { messages, bytes, deleted, sessions, .. } = statistics;
     assert_eq!((messages, bytes, deleted, sessions), (1, "text of b".len() as u64, 1, 1));
@@ -295,10 +298,10 @@ fn what_a_room_holds_is_told_to_its_members_alone() {
     let alice = cluster.member("n1", "alice", "lobby");
     cluster.chat(&alice, "lobby", "a");
     let eve = cluster.member("n1", "eve", "elsewhere");
-    cluster.say(&eve, Message::of(Kind::History, "").with_id("h").in_room("lobby"));
+    cluster.say(&eve, Envelope::typed("HISTORY", "").with_id("h").in_room("lobby"));
     delete(&mut cluster, &eve, "d", "a");
     assert_eq!(got(&mut cluster, &eve), ["ERROR NOT_A_MEMBER"; 2]);
-    cluster.say(&eve, Message::of(Kind::Stats, "").with_id("s"));
+    cluster.say(&eve, Envelope::typed("STATS", "").with_id("s"));
     let statistics: Statistics = cluster.take(&eve)[0].content.parse().unwrap();
     let rooms: Vec<_> = statistics.rooms.iter().map(|room| room.room_id.as_str()).collect();
     assert_eq!(rooms, ["elsewhere"]);
@@ -320,8 +323,8 @@ fn a_ring_has_none_of_this_and_says_so() {
     let mut cluster = TestCluster::of(&["n1"]);
     let alice = cluster.member("n1", "alice", "lobby");
     delete(&mut cluster, &alice, "d", "a");
-    cluster.say(&alice, Message::of(Kind::History, "").with_id("h").in_room("lobby"));
-    cluster.say(&alice, Message::of(Kind::Stats, "").with_id("s"));
+    cluster.say(&alice, Envelope::typed("HISTORY", "").with_id("h").in_room("lobby"));
+    cluster.say(&alice, Envelope::typed("STATS", "").with_id("s"));
     assert_eq!(got(&mut cluster, &alice), ["ERROR UNSUPPORTED"; 3]);
     let join = ClientJoin { password: Some("p".into()), ..joining("s") };
     let bob = hello(&mut cluster, "bob", &join);
@@ -343,7 +346,7 @@ fn a_message_with_a_copied_id_is_not_taken_for_ones_own() {
     cluster.take(&alice);
     let mut delete = |index| {
         let deletion = Deletion { target: "a".into(), index, ..Deletion::default() };
-        let msg = Message::of(Kind::Delete, "").with_id("d").in_room("lobby");
+        let msg = Envelope::typed("DELETE", "").with_id("d").in_room("lobby");
         cluster.say(&alice, msg.with_content(&deletion));
         got(&mut cluster, &alice)
     };

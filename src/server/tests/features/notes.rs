@@ -3,7 +3,7 @@
 use super::accounts::{welcomed, with_password};
 use super::three::three;
 use super::*;
-use crate::domain::content::{
+use crate::protocol::content::{
     Away, Deletion, Joined, Kick, Mode, ModeChange, Rename, Role, RoomStatus, Rule, TopicChange,
 };
 use crate::server::test_cluster::add_account;
@@ -11,10 +11,10 @@ use crate::server::test_cluster::add_account;
 fn change(
     cluster: &mut TestCluster,
     client: &End,
-    kind: Kind,
+    kind: &'static str,
     content: &impl serde::Serialize,
 ) -> Vec<String> {
-    let msg = Message::of(kind, "").with_id("x").in_room("lobby").with_content(content);
+    let msg = Envelope::typed(kind, "").with_id("x").in_room("lobby").with_content(content);
     cluster.say(client, msg);
     cluster.advance(100);
     got(cluster, client)
@@ -36,8 +36,8 @@ fn a_topic_is_told_to_members_and_to_those_who_join_on_any_server() {
     let (alice, bob) =
         (cluster.member("n1", "alice", "lobby"), cluster.member("n2", "bob", "lobby"));
     cluster.take(&alice);
-    assert_eq!(change(&mut cluster, &alice, Kind::Topic, &topic("tea")), ["TOPIC", "ACK x"]);
-    assert_eq!(change(&mut cluster, &alice, Kind::Topic, &topic("tea")), ["ACK x"]);
+    assert_eq!(change(&mut cluster, &alice, "TOPIC", &topic("tea")), ["TOPIC", "ACK x"]);
+    assert_eq!(change(&mut cluster, &alice, "TOPIC", &topic("tea")), ["ACK x"]);
     let told = cluster.take(&bob);
     assert_eq!((codes(&told), &*told[0].sender_id), (vec!["TOPIC".into()], "alice"));
     let carol = cluster.client("n3", "carol");
@@ -51,12 +51,14 @@ fn a_topic_is_told_to_members_and_to_those_who_join_on_any_server() {
     assert_eq!((&*known.text, &*known.by), ("tea", "alice"));
     assert_eq!(lobby(&mut cluster, "n2").topic, Some(known));
     cluster.take(&alice);
-    assert_eq!(change(&mut cluster, &bob, Kind::Topic, &topic(""))[1..], ["TOPIC", "ACK x"]);
+    assert_eq!(change(&mut cluster, &bob, "TOPIC", &topic(""))[1..], ["TOPIC", "ACK x"]);
     assert_eq!(lobby(&mut cluster, "n1").topic, None);
     let long = topic(&"x".repeat(1001));
-    assert_eq!(change(&mut cluster, &bob, Kind::Topic, &long), ["ERROR INVALID_FIELD"]);
-    let mut forged = Message::of(Kind::Chat, "").with_id("y").in_room("lobby");
-    forged.content = "\u{1}TOPIC coffee\u{1}".into();
+    assert_eq!(change(&mut cluster, &bob, "TOPIC", &long), ["ERROR INVALID_FIELD"]);
+    let forged = Envelope::typed("CHAT", "")
+        .with_id("y")
+        .in_room("lobby")
+        .with_content("\u{1}TOPIC coffee\u{1}");
     cluster.say(&bob, forged);
     assert_eq!(got(&mut cluster, &bob), ["ERROR INVALID_FIELD"]);
 }
@@ -74,34 +76,34 @@ fn a_moderator_removes_a_user_and_shares_the_right_to_do_so() {
     }
     let kick = Kick { user: "eve".parse().unwrap(), reason: "noise".into() };
     let refused = ["ERROR NOT_ALLOWED"];
-    assert_eq!(change(&mut cluster, &bob, Kind::Kick, &kick), refused);
+    assert_eq!(change(&mut cluster, &bob, "KICK", &kick), refused);
     let mode = |change| Mode { change };
     let promote = mode(ModeChange::Moderator("bob".parse().unwrap()));
-    assert_eq!(change(&mut cluster, &eve, Kind::Mode, &promote), refused);
-    assert_eq!(change(&mut cluster, &mona, Kind::Mode, &promote), ["MODE", "ACK x"]);
+    assert_eq!(change(&mut cluster, &eve, "MODE", &promote), refused);
+    assert_eq!(change(&mut cluster, &mona, "MODE", &promote), ["MODE", "ACK x"]);
     let unknown = mode(ModeChange::Moderator("nobody".parse().unwrap()));
-    let answer = change(&mut cluster, &mona, Kind::Mode, &unknown);
+    let answer = change(&mut cluster, &mona, "MODE", &unknown);
     assert_eq!(answer, ["ERROR UNKNOWN_USER"]);
     assert_eq!(lobby(&mut cluster, "n1").moderators, ["bob", "mona"]);
-    assert_eq!(change(&mut cluster, &bob, Kind::Kick, &kick), ["MODE", "KICK", "ACK x"]);
-    assert_eq!(change(&mut cluster, &bob, Kind::Kick, &kick), ["ERROR UNKNOWN_USER"]);
+    assert_eq!(change(&mut cluster, &bob, "KICK", &kick), ["MODE", "KICK", "ACK x"]);
+    assert_eq!(change(&mut cluster, &bob, "KICK", &kick), ["ERROR UNKNOWN_USER"]);
     assert_eq!(got(&mut cluster, &eve), ["MODE", "KICK"]);
     cluster.chat(&eve, "lobby", "a");
     assert_eq!(got(&mut cluster, &eve), ["ERROR NOT_A_MEMBER"]);
 
     let fixed = mode(ModeChange::FixedTopic);
-    assert_eq!(change(&mut cluster, &bob, Kind::Mode, &fixed), ["MODE", "ACK x"]);
+    assert_eq!(change(&mut cluster, &bob, "MODE", &fixed), ["MODE", "ACK x"]);
     cluster.join(&eve, "lobby", JoinRoom::default());
     cluster.advance(100);
     cluster.take(&eve);
-    assert_eq!(change(&mut cluster, &eve, Kind::Topic, &topic("noise")), refused);
+    assert_eq!(change(&mut cluster, &eve, "TOPIC", &topic("noise")), refused);
     // Another guest with the name has no right.
-    cluster.say(&bob, Message::of(Kind::ClientLeave, ""));
+    cluster.say(&bob, Envelope::typed("CLIENT_LEAVE", ""));
     let other = hello(&mut cluster, "bob", &joining("another"));
     cluster.join(&other, "lobby", JoinRoom::default());
     cluster.advance(100);
     cluster.take(&other);
-    assert_eq!(change(&mut cluster, &other, Kind::Kick, &kick), refused);
+    assert_eq!(change(&mut cluster, &other, "KICK", &kick), refused);
     assert_eq!(lobby(&mut cluster, "n1").moderators, ["mona"]);
 }
 
@@ -120,9 +122,9 @@ fn a_moderator_deletes_what_others_have_said() {
         Deletion { target: id.into(), index: said.seq, ..Deletion::default() }
     };
     cluster.take(&bob);
-    let refused = change(&mut cluster, &bob, Kind::Delete, &of("a"));
+    let refused = change(&mut cluster, &bob, "DELETE", &of("a"));
     assert_eq!(refused, ["ERROR NOT_FOUND"], "bob is no moderator");
-    assert_eq!(change(&mut cluster, &alice, Kind::Delete, &of("b")), ["DELETE", "ACK x"]);
+    assert_eq!(change(&mut cluster, &alice, "DELETE", &of("b")), ["DELETE", "ACK x"]);
     assert_eq!(got(&mut cluster, &bob), ["DELETE"]);
 }
 
@@ -133,7 +135,7 @@ fn the_first_user_in_a_room_moderates_it_until_the_room_is_made_anew() {
         (cluster.member("n1", "alice", "lobby"), cluster.member("n2", "bob", "lobby"));
     assert_eq!(lobby(&mut cluster, "n3").moderators, ["alice"]);
     for client in [&alice, &bob] {
-        cluster.say(client, Message::of(Kind::LeaveRoom, "").in_room("lobby"));
+        cluster.say(client, Envelope::typed("LEAVE_ROOM", "").in_room("lobby"));
     }
     cluster.advance(100);
     cluster.take(&bob);
@@ -151,10 +153,10 @@ fn a_guest_takes_another_name_and_stays_in_its_rooms() {
     cluster.take(&alice);
     let rename = |name: &str| Rename { name: name.parse().unwrap() };
     for taken in ["bob", "carol"] {
-        let answer = change(&mut cluster, &alice, Kind::Rename, &rename(taken));
+        let answer = change(&mut cluster, &alice, "RENAME", &rename(taken));
         assert_eq!(answer, ["ERROR CHANGE_REFUSED"], "{taken}");
     }
-    let answer = change(&mut cluster, &alice, Kind::Rename, &rename("ally"));
+    let answer = change(&mut cluster, &alice, "RENAME", &rename("ally"));
     assert_eq!(answer, ["RENAME", "ACK x"]);
     cluster.chat(&alice, "lobby", "a");
     cluster.advance(100);
@@ -165,12 +167,12 @@ fn a_guest_takes_another_name_and_stays_in_its_rooms() {
     cluster.hang_up(&alice);
     let back = cluster.connect("n3");
     let join = joining("alice");
-    let msg = Message::of(Kind::ClientJoin, "ally").with_id("hello").with_content(&join);
+    let msg = Envelope::typed("CLIENT_JOIN", "ally").with_id("hello").with_content(&join);
     cluster.say(&back, msg);
     assert_eq!(got(&mut cluster, &back), ["ACK"], "the same session");
     let other = cluster.connect("n2");
     let join = joining("another");
-    let msg = Message::of(Kind::ClientJoin, "alice").with_id("hello").with_content(&join);
+    let msg = Envelope::typed("CLIENT_JOIN", "alice").with_id("hello").with_content(&join);
     cluster.say(&other, msg);
     assert_eq!(got(&mut cluster, &other), ["ACK"], "the old name is free");
 }
@@ -187,13 +189,13 @@ fn who_shares_a_room_learns_once_that_a_user_is_away_and_is_back() {
     cluster.take(&bob);
     cluster.take(&alice);
     let away = |text: &str| Away { text: text.into() };
-    let said = change(&mut cluster, &alice, Kind::Away, &away("lunch"));
+    let said = change(&mut cluster, &alice, "AWAY", &away("lunch"));
     assert_eq!(said, ["AWAY", "ACK x"]);
     assert_eq!(got(&mut cluster, &bob), ["AWAY"]);
     assert_eq!(got(&mut cluster, &eve), [""; 0]);
     let told = lobby(&mut cluster, "n3").away;
     assert_eq!(told.into_iter().collect::<Vec<_>>(), [("alice".into(), "lunch".into())]);
-    assert_eq!(change(&mut cluster, &alice, Kind::Away, &away("")), ["AWAY", "ACK x"]);
+    assert_eq!(change(&mut cluster, &alice, "AWAY", &away("")), ["AWAY", "ACK x"]);
     assert!(lobby(&mut cluster, "n3").away.is_empty());
 }
 
@@ -206,7 +208,7 @@ fn an_invitation_ends_when_its_user_is_removed_or_the_name_has_another_owner() {
     cluster.take(&alice);
     let set = |cluster: &mut TestCluster, rule| {
         let mode = Mode { change: ModeChange::Rule(rule) };
-        change(cluster, &alice, Kind::Mode, &mode).pop().unwrap()
+        change(cluster, &alice, "MODE", &mode).pop().unwrap()
     };
     let name = |name: &str| name.parse().unwrap();
     let rules = [Rule::InviteOnly, Rule::Moderated];
@@ -224,10 +226,10 @@ fn an_invitation_ends_when_its_user_is_removed_or_the_name_has_another_owner() {
     };
     assert_eq!(enter(&mut cluster, &bob), ["ACK"]);
     let kick = Kick { user: name("bob"), reason: String::new() };
-    change(&mut cluster, &alice, Kind::Kick, &kick);
+    change(&mut cluster, &alice, "KICK", &kick);
     assert_eq!(enter(&mut cluster, &bob), ["ERROR INVITE_NEEDED"]);
 
-    cluster.say(&carol, Message::of(Kind::ClientLeave, ""));
+    cluster.say(&carol, Envelope::typed("CLIENT_LEAVE", ""));
     let other = hello(&mut cluster, "carol", &joining("another"));
     for _ in 0..2 {
         assert_eq!(enter(&mut cluster, &other), ["ERROR INVITE_NEEDED"]);
@@ -246,8 +248,8 @@ fn one_of_two_guests_gets_the_name_that_both_want() {
     assert_eq!(leader.as_str(), "n3");
     let rename = |name: &str| Rename { name: name.parse().unwrap() };
     cluster.stall("n1", "n3", true);
-    assert_eq!(change(&mut cluster, &alice, Kind::Rename, &rename("boss")), [""; 0]);
-    let answer = change(&mut cluster, &bob, Kind::Rename, &rename("boss"));
+    assert_eq!(change(&mut cluster, &alice, "RENAME", &rename("boss")), [""; 0]);
+    let answer = change(&mut cluster, &bob, "RENAME", &rename("boss"));
     assert_eq!(answer, ["RENAME", "ACK x"]);
     cluster.stall("n1", "n3", false);
     cluster.advance(100);
@@ -258,7 +260,7 @@ fn one_of_two_guests_gets_the_name_that_both_want() {
         cluster.stall("n1", other, true);
     }
     let late = cluster.client("n1", "chief");
-    let answer = change(&mut cluster, &bob, Kind::Rename, &rename("chief"));
+    let answer = change(&mut cluster, &bob, "RENAME", &rename("chief"));
     assert_eq!(answer, ["RENAME", "ACK x"]);
     for other in ["n3", "n2"] {
         cluster.stall("n1", other, false);
@@ -266,7 +268,7 @@ fn one_of_two_guests_gets_the_name_that_both_want() {
     cluster.advance(300);
     assert!(!cluster.is_closed(&late), "bob may have gone");
     assert_eq!(got(&mut cluster, &bob), ["HEARTBEAT"]);
-    cluster.say(&bob, Message::of(Kind::Heartbeat, ""));
+    cluster.say(&bob, Envelope::typed("HEARTBEAT", ""));
     cluster.advance(2000);
     assert_eq!(got(&mut cluster, &late).last().unwrap(), "ERROR NAME_IN_USE");
     assert!(cluster.is_closed(&late));
@@ -282,7 +284,7 @@ fn the_next_guest_with_a_name_does_not_enter_the_rooms_of_the_last_one() {
         (cluster.member("n1", "mona", "lobby"), cluster.member("n2", "carol", "lobby"));
     let closed = Mode { change: ModeChange::Rule(Rule::InviteOnly) };
     cluster.take(&mona);
-    assert_eq!(change(&mut cluster, &mona, Kind::Mode, &closed), ["MODE", "ACK x"]);
+    assert_eq!(change(&mut cluster, &mona, "MODE", &closed), ["MODE", "ACK x"]);
     let join = |cluster: &mut TestCluster, session: &str| {
         let client = hello(cluster, "carol", &joining(session));
         cluster.join(&client, "lobby", JoinRoom { history: Some(0), ..JoinRoom::default() });
@@ -295,7 +297,7 @@ fn the_next_guest_with_a_name_does_not_enter_the_rooms_of_the_last_one() {
     let dora = cluster.member("n2", "dora", "den");
     cluster.join(&dora, "den", JoinRoom::default());
     cluster.advance(100);
-    let closed = Message::of(Kind::Mode, "").with_id("m").in_room("den").with_content(&closed);
+    let closed = Envelope::typed("MODE", "").with_id("m").in_room("den").with_content(&closed);
     cluster.say(&dora, closed);
     cluster.crash("n2");
     cluster.advance(8000);
@@ -327,9 +329,9 @@ fn a_server_that_loads_a_snapshot_follows_removals_and_new_names() {
     cluster.asleep.insert("n1".into());
     say_many(&mut cluster, "a");
     let kick = Kick { user: "eve".parse().unwrap(), reason: String::new() };
-    assert_eq!(change(&mut cluster, &mona, Kind::Kick, &kick), ["KICK", "ACK x"]);
+    assert_eq!(change(&mut cluster, &mona, "KICK", &kick), ["KICK", "ACK x"]);
     let rename = Rename { name: "bobby".parse().unwrap() };
-    change(&mut cluster, &bob, Kind::Rename, &rename);
+    change(&mut cluster, &bob, "RENAME", &rename);
     say_many(&mut cluster, "b");
     cluster.take(&eve);
     cluster.wake("n1");
@@ -350,7 +352,7 @@ fn the_rules_of_a_room_that_nobody_uses_keep_nobody_out() {
     for rule in [Rule::InviteOnly, Rule::Key("k".into()), Rule::Ban("*".into()), Rule::Limit(1)] {
         let eve = cluster.member("n1", "eve", "lobby");
         let set = Mode { change: ModeChange::Rule(rule.clone()) };
-        assert_eq!(change(&mut cluster, &eve, Kind::Mode, &set), ["MODE", "ACK x"]);
+        assert_eq!(change(&mut cluster, &eve, "MODE", &set), ["MODE", "ACK x"]);
         let bob = cluster.client("n2", "bob");
         cluster.advance(300);
         cluster.take(&bob);
@@ -358,13 +360,13 @@ fn the_rules_of_a_room_that_nobody_uses_keep_nobody_out() {
         cluster.advance(300);
         let told = got(&mut cluster, &bob);
         assert!(told.len() == 1 && told[0].starts_with("ERROR"), "{rule:?} counts: {told:?}");
-        cluster.say(&eve, Message::of(Kind::ClientLeave, ""));
+        cluster.say(&eve, Envelope::typed("CLIENT_LEAVE", ""));
         cluster.advance(300);
         cluster.join(&bob, "lobby", JoinRoom::default());
         cluster.advance(300);
         assert_eq!(got(&mut cluster, &bob), ["ACK"], "{rule:?}");
         assert_eq!(lobby(&mut cluster, "n3").moderators, ["bob"]);
-        cluster.say(&bob, Message::of(Kind::ClientLeave, ""));
+        cluster.say(&bob, Envelope::typed("CLIENT_LEAVE", ""));
         cluster.advance(300);
     }
 }

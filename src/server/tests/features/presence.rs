@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::three::three;
 use super::*;
-use crate::domain::content::{ClientHeartbeat, Kick};
+use crate::protocol::content::{ClientHeartbeat, Kick};
 use crate::server::core::presence::GRACE;
 
 /// The sessions that the server `id` knows: the user, the rooms, and whether it is away.
@@ -17,8 +17,8 @@ fn online(cluster: &TestCluster, id: &str) -> BTreeMap<String, (Vec<String>, boo
 
 /// Asks for everything that is committed.
 fn ask(cluster: &mut TestCluster, client: &End) {
-    let ask = Message::of(Kind::Heartbeat, "").with_id("latest");
-    cluster.say(client, ask.with_content(&ClientHeartbeat { latest: true }));
+    let ask = Envelope::typed("HEARTBEAT", "").with_id("latest");
+    cluster.say(client, ask.with_content(&ClientHeartbeat { latest: true, screen: None }));
 }
 
 #[test]
@@ -34,11 +34,11 @@ fn who_asks_after_a_join_was_answered_sees_it_on_any_server() {
     assert_eq!(got(&mut cluster, &bob), [""; 0], "its server does not know of her yet");
     cluster.stall("n3", "n2", false);
     assert_eq!(got(&mut cluster, &bob), ["JOIN_ROOM alice", "ACK latest"]);
-    for message_type in [Kind::LeaveRoom, Kind::ClientLeave] {
+    for type_name in ["LEAVE_ROOM", "CLIENT_LEAVE"] {
         cluster.join(&alice, "lobby", JoinRoom::default());
         cluster.take(&bob);
-        cluster.say(&alice, Message::of(message_type, "").with_id("l").in_room("lobby"));
-        if message_type == Kind::LeaveRoom {
+        cluster.say(&alice, Envelope::typed(type_name, "").with_id("l").in_room("lobby"));
+        if type_name == "LEAVE_ROOM" {
             ask(&mut cluster, &alice);
         }
         ask(&mut cluster, &bob);
@@ -142,7 +142,7 @@ fn a_client_reads_at_a_server_with_a_full_disk() {
     cluster.advance(100);
     assert_eq!(got(&mut cluster, &bob), ["ACK", "ACK", "CHAT a"]);
     assert_eq!(online(&cluster, "n1").len(), 1);
-    cluster.say(&bob, Message::of(Kind::ClientLeave, "").with_id("bye"));
+    cluster.say(&bob, Envelope::typed("CLIENT_LEAVE", "").with_id("bye"));
     assert_eq!(got(&mut cluster, &bob), ["ACK bye"]);
 }
 
@@ -192,7 +192,7 @@ fn a_join_that_is_applied_again_after_a_removal_does_not_count() {
     cluster.advance(100);
     cluster.take(&mona);
     let kick = Kick { user: "eve".parse().unwrap(), reason: String::new() };
-    let kick = Message::of(Kind::Kick, "").with_id("k").in_room("lobby").with_content(&kick);
+    let kick = Envelope::typed("KICK", "").with_id("k").in_room("lobby").with_content(&kick);
     cluster.say(&mona, kick);
     assert_eq!(got(&mut cluster, &mona), ["KICK", "ACK k"]);
     // The next leader gets the join from her server once more.

@@ -2,13 +2,13 @@
 
 use super::three::three;
 use super::*;
-use crate::domain::content::{Away, DiscoveryContent, Profile, ReadMarker, UsersRequest};
+use crate::protocol::content::{Away, DiscoveryContent, Profile, ReadMarker, UsersRequest};
 
 const TALK: &str = "alice+bob";
 
 /// The answer of `client`'s server to a request with this content, as a page of history.
 fn history(cluster: &mut TestCluster, client: &End, asked: &HistoryRequest) -> Vec<String> {
-    let ask = Message::of(Kind::History, "").with_id("h").in_room(TALK);
+    let ask = Envelope::typed("HISTORY", "").with_id("h").in_room(TALK);
     cluster.say(client, ask.with_content(asked));
     cluster.advance(100);
     let answer = cluster.take(client).pop().unwrap();
@@ -23,7 +23,7 @@ fn both_users_receive_a_private_message_on_all_connections_and_nobody_else_learn
     let log_in = |cluster: &mut TestCluster, id: &str, session: &str| {
         let client = cluster.connect(id);
         let join = ClientJoin { password: Some("sesame".into()), ..joining(session) };
-        let msg = Message::of(Kind::ClientJoin, "bob").with_id("hello");
+        let msg = Envelope::typed("CLIENT_JOIN", "bob").with_id("hello");
         cluster.say(&client, msg.with_content(&join));
         cluster.advance(300);
         assert_eq!(got(cluster, &client), ["ACK"]);
@@ -43,20 +43,22 @@ fn both_users_receive_a_private_message_on_all_connections_and_nobody_else_learn
     assert_eq!(got(&mut cluster, &laptop), ["CHAT a", "CHAT b"]);
     assert_eq!(got(&mut cluster, &eve), [""; 0]);
 
-    let ask = |kind| Message::of(kind, "").with_id("q");
+    let ask = |kind| Envelope::typed(kind, "").with_id("q");
     let search = DiscoveryContent::Client { cluster: "test".into(), padding: String::new() };
     for question in [
-        ask(Kind::Status),
-        ask(Kind::Status).in_room(TALK),
-        ask(Kind::Discovery).with_content(&search),
-        ask(Kind::Stats),
-        ask(Kind::History).in_room(TALK),
+        ask("STATUS"),
+        ask("STATUS").in_room(TALK),
+        ask("DISCOVERY").with_content(&search),
+        ask("STATS"),
+        ask("HISTORY").in_room(TALK),
     ] {
         cluster.say(&eve, question);
     }
     // Like its reason, the text of the refusal repeats the name that eve has asked for.
     let repeated = r#""values":{"room_id":"alice+bob"}"#;
-    let told = format!("{:?}", cluster.take(&eve)).replace(repeated, "");
+    let answers = cluster.take(&eve);
+    let told: String = answers.iter().filter_map(|msg| msg.content.object()).collect();
+    let told = told.replace(repeated, "");
     assert!(!told.contains(r#""room_id":"alice+bob"#), "{told}");
     assert!(told.contains("NOT_A_MEMBER"), "{told}");
     cluster.chat(&eve, TALK, "c");
@@ -82,12 +84,12 @@ fn a_user_who_returns_gets_the_private_messages_of_all_conversations_in_order() 
         cluster.advance(100);
     }
     let deletion = Deletion { target: "a".into(), ..Deletion::default() };
-    let msg = Message::of(Kind::Delete, "").with_id("d").in_room(TALK);
+    let msg = Envelope::typed("DELETE", "").with_id("d").in_room(TALK);
     cluster.say(&alice, msg.with_content(&deletion));
     cluster.advance(100);
     let bob = cluster.connect("n3");
     let join = ClientJoin { after: seen.clone(), ..joining("bob") };
-    let msg = Message::of(Kind::ClientJoin, "bob").with_id("hello").with_content(&join);
+    let msg = Envelope::typed("CLIENT_JOIN", "bob").with_id("hello").with_content(&join);
     cluster.say(&bob, msg);
     cluster.advance(100);
     let told = cluster.take(&bob);
@@ -126,7 +128,7 @@ fn a_guest_with_the_name_of_an_earlier_one_reads_nothing_of_it() {
     let (alice, bob) = (cluster.client("n1", "alice"), cluster.client("n1", "bob"));
     cluster.advance(100);
     cluster.chat(&alice, TALK, "a");
-    cluster.say(&bob, Message::of(Kind::ClientLeave, ""));
+    cluster.say(&bob, Envelope::typed("CLIENT_LEAVE", ""));
     let all = HistoryRequest::default();
     assert_eq!(history(&mut cluster, &alice, &all), ["a"]);
     let join = ClientJoin { after: Some(Position::Sequence(0)), ..joining("another") };
@@ -149,18 +151,18 @@ fn conversations_are_read_in_pages_and_count_what_is_unread() {
         cluster.chat(&alice, TALK, id);
     }
     let told = cluster.take(&bob);
-    let chats: Vec<&Message> = told.iter().filter(|msg| msg.kind() == Kind::Chat).collect();
+    let chats: Vec<&Envelope> = told.iter().filter(|msg| msg.type_name() == "CHAT").collect();
     let last =
         |last, before| HistoryRequest { last: Some(last), before, ..HistoryRequest::default() };
     assert_eq!(history(&mut cluster, &bob, &last(2, None)), ["c", "d"]);
     assert_eq!(history(&mut cluster, &bob, &last(2, chats[2].seq)), ["a", "b"]);
     let read = ReadMarker { until: chats[1].timestamp.unwrap() };
-    let msg = Message::of(Kind::Read, "").with_id("r").in_room(TALK).with_content(&read);
+    let msg = Envelope::typed("READ", "").with_id("r").in_room(TALK).with_content(&read);
     cluster.say(&bob, msg.clone());
     assert_eq!(got(&mut cluster, &bob), ["READ", "ACK r"]);
     cluster.say(&bob, msg);
     assert_eq!(got(&mut cluster, &bob), ["ACK r"], "nothing new");
-    cluster.say(&bob, Message::of(Kind::Stats, "").with_id("s"));
+    cluster.say(&bob, Envelope::typed("STATS", "").with_id("s"));
     let statistics: Statistics = cluster.take(&bob).pop().unwrap().content.parse().unwrap();
     let talk = &statistics.rooms[0];
     assert_eq!((&*talk.room_id, talk.unread, talk.read_until), (TALK, 2, Some(read.until)));
@@ -178,8 +180,8 @@ fn a_client_that_is_sent_its_private_messages_reads_no_conversation_of_others() 
     let eve = cluster.connect("n1");
     cluster.fill(&eve);
     let join = ClientJoin { after: Some(Position::Sequence(0)), ..joining("eve") };
-    cluster.say(&eve, Message::of(Kind::ClientJoin, "eve").with_id("hello").with_content(&join));
-    cluster.say(&eve, Message::of(Kind::History, "").with_id("h").in_room(TALK));
+    cluster.say(&eve, Envelope::typed("CLIENT_JOIN", "eve").with_id("hello").with_content(&join));
+    cluster.say(&eve, Envelope::typed("HISTORY", "").with_id("h").in_room(TALK));
     cluster.advance(100);
     assert_eq!(got(&mut cluster, &eve), ["ACK", "ERROR NOT_A_MEMBER"]);
     assert_eq!(history(&mut cluster, &bob, &HistoryRequest::default()), ["a"]);
@@ -208,7 +210,7 @@ fn a_read_marker_is_told_as_it_is_stored() {
     cluster.chat(&bob, "bob+bob", "a");
     cluster.take(&bob);
     let read = ReadMarker { until: 1 << 40 };
-    let msg = Message::of(Kind::Read, "").with_id("r").in_room("bob+bob");
+    let msg = Envelope::typed("READ", "").with_id("r").in_room("bob+bob");
     cluster.say(&bob, msg.with_content(&read));
     let told: ReadMarker = cluster.take(&bob)[0].content.parse().unwrap();
     let storage = &cluster.node("n1").log_engine().unwrap().storage;
@@ -221,7 +223,7 @@ fn return_without_reading(cluster: &mut TestCluster, name: &str) -> End {
     let client = cluster.connect("n1");
     cluster.fill(&client);
     let join = ClientJoin { after: Some(Position::Sequence(0)), ..joining(name) };
-    let msg = Message::of(Kind::ClientJoin, name).with_id("hello").with_content(&join);
+    let msg = Envelope::typed("CLIENT_JOIN", name).with_id("hello").with_content(&join);
     cluster.say(&client, msg);
     cluster.advance(100);
     assert_eq!(got(cluster, &client), ["ACK"]);
@@ -231,21 +233,21 @@ fn return_without_reading(cluster: &mut TestCluster, name: &str) -> End {
 #[test]
 fn no_answers_are_kept_for_a_client_that_does_not_read_its_private_messages() {
     let ask = |kind, number: u64| {
-        let msg = Message::of(kind, "").with_id(format!("q{number}")).in_room(TALK);
+        let msg = Envelope::typed(kind, "").with_id(format!("q{number}")).in_room(TALK);
         let real_name = format!("Bob {number}");
         let profile = Some(Profile { real_name, ..Profile::default() });
         match kind {
-            Kind::Away => msg.with_content(&Away { text: format!("{number}") }),
-            Kind::Delete => msg.with_content(&Deletion::default()),
-            Kind::Read => msg.with_content(&ReadMarker { until: number }),
-            Kind::Users => {
+            "AWAY" => msg.with_content(&Away { text: format!("{number}") }),
+            "DELETE" => msg.with_content(&Deletion::default()),
+            "READ" => msg.with_content(&ReadMarker { until: number }),
+            "USERS" => {
                 let names = Some(Vec::new());
                 msg.with_content(&UsersRequest { names, profile, ..UsersRequest::default() })
             }
-            _ => Message { content: "text".into(), ..msg },
+            _ => msg.with_content("text"),
         }
     };
-    for kind in [Kind::Read, Kind::Away, Kind::Users, Kind::Delete, Kind::Chat] {
+    for kind in ["READ", "AWAY", "USERS", "DELETE", "CHAT"] {
         let mut cluster = open();
         let (alice, bob) = (cluster.client("n1", "alice"), cluster.client("n1", "bob"));
         cluster.advance(100);
@@ -261,7 +263,7 @@ fn no_answers_are_kept_for_a_client_that_does_not_read_its_private_messages() {
         let session = Secret::named("bob").session_id();
         assert_eq!(engine.count_waiting(&session).1, 0, "{kind}");
         // A change of the profile is told to others at once. Its answer is not delayed.
-        assert_eq!(engine.storage.applied() > before, kind == Kind::Users, "{kind}");
+        assert_eq!(engine.storage.applied() > before, kind == "USERS", "{kind}");
     }
 }
 
@@ -275,7 +277,7 @@ fn new_profiles_do_not_wait_for_a_leader_without_limit() {
     for number in 0..300 {
         let profile = Some(Profile { real_name: format!("Bob {number}"), ..Profile::default() });
         let request = UsersRequest { names: Some(Vec::new()), profile, ..UsersRequest::default() };
-        cluster.say(&bob, Message::of(Kind::Users, "").with_content(&request));
+        cluster.say(&bob, Envelope::typed("USERS", "").with_content(&request));
     }
     let engine = cluster.node("n1").log_engine().unwrap();
     let (waiting, _) = engine.count_waiting(&Secret::named("bob").session_id());

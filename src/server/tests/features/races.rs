@@ -2,16 +2,17 @@
 
 use super::accounts::{welcomed, with_password};
 use super::*;
-use crate::domain::content::{
+use crate::domain::Token;
+use crate::network::Batch;
+use crate::protocol::Chat;
+use crate::protocol::content::{
     AccessChange, AccountContent, ClusterStatus, Mode, ModeChange, NewToken, Rename, Role,
 };
-use crate::domain::{Chat, Token};
-use crate::network::Batch;
 use crate::server::replicated_log::login::password::HashMemory;
 use crate::server::test_cluster::add_account;
 
-fn request(message_type: Kind, room_id: &str) -> Message {
-    Message::of(message_type, "").with_id("r").in_room(room_id)
+fn request(type_name: &'static str, room_id: &str) -> Envelope {
+    Envelope::typed(type_name, "").with_id("r").in_room(room_id)
 }
 
 #[test]
@@ -19,12 +20,12 @@ fn a_connection_that_leaves_does_not_end_the_session_of_the_next_one() {
     let mut cluster = open();
     let first = cluster.client("n1", "eve");
     cluster.set_syncing("n1", false);
-    cluster.say(&first, request(Kind::ClientLeave, ""));
+    cluster.say(&first, request("CLIENT_LEAVE", ""));
     let second = cluster.client("n1", "eve");
     cluster.set_syncing("n1", true);
     cluster.member("n1", "bob", "lobby");
     assert_eq!(got(&mut cluster, &second), ["ACK"]);
-    let add = request(Kind::Account, "").with_content(&add_account("root", "sesame", Role::Admin));
+    let add = request("ACCOUNT", "").with_content(&add_account("root", "sesame", Role::Admin));
     cluster.say(&second, add.clone());
     cluster.advance(100);
     assert_eq!(got(&mut cluster, &second), ["ERROR NOT_ALLOWED"]);
@@ -38,8 +39,8 @@ fn a_join_does_not_overtake_the_leave_before_it() {
     let mut cluster = open();
     let eve = cluster.member("n1", "eve", "lobby");
     cluster.step(&eve.0, |node, step| {
-        for message_type in [Kind::LeaveRoom, Kind::JoinRoom] {
-            node.process_message(eve.1, &request(message_type, "lobby"), step);
+        for type_name in ["LEAVE_ROOM", "JOIN_ROOM"] {
+            node.process_message(eve.1, &request(type_name, "lobby"), step);
         }
     });
     cluster.advance(100);
@@ -53,7 +54,7 @@ fn a_session_that_is_renamed_during_its_login_does_not_keep_its_former_name() {
     cluster.set_syncing("n1", false);
     let second = cluster.client("n1", "alice");
     let rename = Rename { name: "eve".parse().unwrap() };
-    cluster.say(&first, request(Kind::Rename, "").with_content(&rename));
+    cluster.say(&first, request("RENAME", "").with_content(&rename));
     cluster.set_syncing("n1", true);
     assert_eq!(got(&mut cluster, &second), ["ERROR SESSION_EXPIRED"]);
 }
@@ -62,7 +63,7 @@ fn a_session_that_is_renamed_during_its_login_does_not_keep_its_former_name() {
 fn only_one_guest_has_a_name_if_its_former_owner_returns_at_the_same_time() {
     let mut cluster = open();
     let eve = hello(&mut cluster, "alice", &joining("eve"));
-    cluster.say(&eve, request(Kind::ClientLeave, ""));
+    cluster.say(&eve, request("CLIENT_LEAVE", ""));
     let bob = cluster.member("n1", "bob", "lobby");
     cluster.set_syncing("n1", false);
     let [eve, alice] =
@@ -108,7 +109,11 @@ fn keys_and_access_lists_do_not_fill_the_log() {
     cluster.start(config);
     cluster.advance(3000);
     let eve = cluster.client("n1", "eve");
-    cluster.join(&eve, "lobby", JoinRoom { key: Some("k".repeat(10_000)), ..JoinRoom::default() });
+    cluster.join(
+        &eve,
+        "lobby",
+        JoinRoom { key: Some("k".repeat(10_000).into()), ..JoinRoom::default() },
+    );
     assert!(entries(&cluster, "n1").iter().all(|entry| entry.serialize().len() < 1000));
     let told = ["a", "b", "a"].map(|room| {
         let (room, change) = (room.parse().unwrap(), AccessChange::Private);
@@ -121,7 +126,7 @@ fn keys_and_access_lists_do_not_fill_the_log() {
 fn clients_and_strangers_get_no_digest_of_private_messages() {
     let mut cluster = open();
     let eve = cluster.member("n1", "eve", "lobby");
-    cluster.say(&eve, request(Kind::Status, ""));
+    cluster.say(&eve, request("STATUS", ""));
     let of_client: ClusterStatus = cluster.take(&eve)[0].content.parse().unwrap();
     let of_stranger = cluster.step(&eve.0, |node, step| node.status_without_rooms(step));
     assert_eq!([of_client, of_stranger].map(|status| status.storage.unwrap().digest), ["", ""]);
@@ -147,7 +152,7 @@ fn a_room_has_only_so_many_moderators() {
         let name = format!("m{number}");
         cluster.client("n1", &name);
         let change = ModeChange::Moderator(name.parse().unwrap());
-        cluster.say(&eve, request(Kind::Mode, "den").with_id(name).with_content(&Mode { change }));
+        cluster.say(&eve, request("MODE", "den").with_id(name).with_content(&Mode { change }));
         cluster.advance(10);
     }
     assert_eq!(cluster.node("n1").log_engine().unwrap().storage.moderators("den").count(), 50);
@@ -212,7 +217,7 @@ fn a_paused_login_does_not_outlive_its_session_or_its_account() {
         if is_removed {
             cluster.manage("n1", &AccountContent::Remove { name: "eve".parse().unwrap() });
         } else {
-            cluster.say(&first, request(Kind::ClientLeave, ""));
+            cluster.say(&first, request("CLIENT_LEAVE", ""));
         }
         cluster.advance(3000);
         let told = got(&mut cluster, &paused);
@@ -226,7 +231,7 @@ fn a_password_that_is_hashed_while_its_account_is_disabled_opens_no_session() {
     let mut cluster = open();
     cluster.account("n1", "eve", "sesame");
     let eve = cluster.connect("n1");
-    let join = Message::of(Kind::ClientJoin, "eve").with_content(&with_password("s", "sesame"));
+    let join = Envelope::typed("CLIENT_JOIN", "eve").with_content(&with_password("s", "sesame"));
     let job = (0..10).find_map(|_| {
         cluster.step(&eve.0, |node, step| node.process_message(eve.1, &join, step));
         cluster.step(&eve.0, |node, _| node.next_hash_job())

@@ -1,7 +1,7 @@
 //! Three servers of the design `raft`: which requests wait for disks, and which for the log.
 
 use super::*;
-use crate::domain::content::{HistoryPage, HistoryRequest, Joined};
+use crate::protocol::content::{HistoryPage, HistoryRequest, Joined};
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
 
@@ -60,7 +60,7 @@ fn a_read_waits_until_a_restarted_server_has_all_that_was_committed() {
     cluster.stall(behind, leader, true);
     cluster.restart(behind);
     let bob = cluster.connect(behind);
-    let hello = Message::of(Kind::ClientJoin, "bob").with_id("hello");
+    let hello = Envelope::typed("CLIENT_JOIN", "bob").with_id("hello");
     cluster.say(&bob, hello.with_content(&joining("bob")));
     cluster.join(&bob, "lobby", JoinRoom { history: Some(9), ..JoinRoom::default() });
     cluster.advance(600);
@@ -72,7 +72,7 @@ fn a_read_waits_until_a_restarted_server_has_all_that_was_committed() {
     let texts: Vec<&str> = told.iter().map(|msg| msg.content.text()).collect();
     let joined = told.iter().filter_map(|msg| msg.content.parse::<Joined>().ok());
     assert!(joined.map(|joined| joined.history).any(|history| history == 3), "{told:?}");
-    let said = told.iter().filter(|msg| msg.kind() == Kind::Chat);
+    let said = told.iter().filter(|msg| msg.type_name() == "CHAT");
     assert_eq!(
         said.map(|msg| msg.message_id.as_str()).collect::<Vec<_>>(),
         ["a", "b", "c"],
@@ -86,7 +86,7 @@ fn a_laptop_and_a_phone_are_logged_in_at_once_and_each_resumes_anywhere() {
     cluster.account(other, "alice", "sesame");
     let enter = |cluster: &mut TestCluster, id: &str, join: &ClientJoin, room: JoinRoom| {
         let client = cluster.connect(id);
-        let hello = Message::of(Kind::ClientJoin, "alice").with_id("hello").with_content(join);
+        let hello = Envelope::typed("CLIENT_JOIN", "alice").with_id("hello").with_content(join);
         cluster.say(&client, hello);
         cluster.advance(300);
         cluster.join(&client, "lobby", room);
@@ -136,14 +136,14 @@ fn history_shows_what_was_acknowledged_elsewhere_before() {
     cluster.chat(&alice, "lobby", "a");
     cluster.advance(100);
     assert!(got(&mut cluster, &alice).contains(&"ACK a".to_string()));
-    let ask = Message::of(Kind::History, "bob").with_id("since").in_room("lobby");
+    let ask = Envelope::typed("HISTORY", "bob").with_id("since").in_room("lobby");
     cluster.say(&bob, ask.with_content(&HistoryRequest::default()));
     cluster.advance(100);
     assert_eq!(got(&mut cluster, &bob), [""; 0], "it does not know the message, and waits");
     cluster.stall(leader, behind, false);
     cluster.advance(2000);
     let told = cluster.take(&bob);
-    let page = told.iter().find(|msg| msg.kind() == Kind::History).unwrap();
+    let page = told.iter().find(|msg| msg.type_name() == "HISTORY").unwrap();
     let page: HistoryPage = page.content.parse().unwrap();
     assert_eq!(page.messages.iter().map(|msg| &*msg.message_id).collect::<Vec<_>>(), ["a"]);
 }

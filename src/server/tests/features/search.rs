@@ -1,13 +1,14 @@
 //! SEARCH in the node. The tests play the part of the thread that has the index.
 
 use super::*;
-use crate::domain::content::{SearchPage, SearchRequest};
+use crate::protocol::Message;
+use crate::protocol::content::{SearchPage, SearchRequest};
 use crate::server::replicated_log::LogEngine;
 use crate::server::test_cluster::add_account;
 
 fn search(cluster: &mut TestCluster, client: &End, query: &str) {
     let asked = SearchRequest { query: query.into(), ..SearchRequest::default() };
-    cluster.say(client, Message::of(Kind::History, "").with_id("s").with_content(&asked));
+    cluster.say(client, Envelope::typed("SEARCH", "").with_id("s").with_content(&asked));
 }
 
 /// A server that queues searches.
@@ -58,14 +59,15 @@ fn a_message_that_is_deleted_during_a_search_or_is_of_others_is_not_sent() {
     delete(&mut cluster, &alice, "d", "a");
     finish(&mut cluster, found);
     let page: SearchPage = cluster.take(&eve)[0].content.parse().unwrap();
-    assert_eq!((codes(&page.messages), page.marks.len()), (vec!["CHAT b".into()], 1));
+    let messages: Vec<_> = page.messages.iter().map(Message::to_envelope).collect();
+    assert_eq!((codes(&messages), page.marks.len()), (vec!["CHAT b".into()], 1));
 }
 
 #[test]
 fn users_take_turns_and_a_client_that_is_gone_loses_its_turn() {
     let mut cluster = serving();
     cluster
-        .manage("n1", &add_account("alice", "open sesame", crate::domain::content::Role::Member));
+        .manage("n1", &add_account("alice", "open sesame", crate::protocol::content::Role::Member));
     let mut clients = Vec::new();
     for room_id in ["a", "b", "c"] {
         let guest = cluster.member("n1", room_id, room_id);

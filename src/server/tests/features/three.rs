@@ -2,8 +2,8 @@
 
 use super::accounts::{token, welcomed, with_password};
 use super::*;
-use crate::domain::content::{AccountContent, StorageStatus};
-use crate::error::RequestError;
+use crate::protocol::Refusal;
+use crate::protocol::content::{AccountContent, StorageStatus};
 
 const IDS: [&str; 3] = ["n1", "n2", "n3"];
 
@@ -54,7 +54,7 @@ fn a_secret_is_taken_by_every_server_and_a_registration_survives_its_leader() {
     let join = ClientJoin { password: Some("sesame".into()), ..joining("s") };
     let greet = |cluster: &mut TestCluster, id: &str, join: &ClientJoin| {
         let client = cluster.connect(id);
-        let msg = Message::of(Kind::ClientJoin, "alice").with_id("hello").with_content(join);
+        let msg = Envelope::typed("CLIENT_JOIN", "alice").with_id("hello").with_content(join);
         cluster.say(&client, msg);
         cluster.advance(300);
         let told = cluster.take(&client);
@@ -118,7 +118,7 @@ fn a_client_that_leaves_while_its_password_is_checked_leaves_nothing_behind() {
     cluster.is_hashing_slow = true;
     let alice = cluster.connect(one);
     let join = ClientJoin { password: Some("sesame".into()), ..joining("s") };
-    let msg = Message::of(Kind::ClientJoin, "alice").with_id("hello").with_content(&join);
+    let msg = Envelope::typed("CLIENT_JOIN", "alice").with_id("hello").with_content(&join);
     cluster.say(&alice, msg);
     cluster.advance(300);
     stop_hearing_the_leader(&mut cluster);
@@ -139,11 +139,11 @@ fn a_request_that_waits_is_answered_after_an_earlier_one_was_refused() {
     cluster.advance(300);
     cluster.take(&alice);
     cluster.stall(&leader, one, true);
-    let msg = Message::of(Kind::History, "").with_id("h").in_room("lobby");
+    let msg = Envelope::typed("HISTORY", "").with_id("h").in_room("lobby");
     cluster.say(&alice, msg.with_content(&HistoryRequest::default()));
     cluster.advance(100);
-    let error = RequestError::NotFound { message_id: "d".into(), target: "nothing".into() };
-    cluster.step(&one.into(), |node, step| node.refuse(alice.1, &error, step));
+    let error = Refusal::not_found("nothing");
+    cluster.step(&one.into(), |node, step| node.refuse(alice.1, "d", &error, step));
     cluster.stall(&leader, one, false);
     cluster.advance(300);
     assert_eq!(got(&mut cluster, &alice), ["ERROR NOT_FOUND", "HISTORY"]);
@@ -151,13 +151,13 @@ fn a_request_that_waits_is_answered_after_an_earlier_one_was_refused() {
 
 #[test]
 fn a_change_of_members_that_arrives_after_a_later_one_does_nothing() {
-    use crate::domain::content::MemberContent;
+    use crate::protocol::content::MemberContent;
     let mut cluster = three();
     let known = storages(&mut cluster)[0].applied;
     let mut ask = |change: MemberContent, position| {
-        let msg = Message::of(Kind::Member, "").with_id("m").with_content(&change);
+        let msg = Envelope::typed("MEMBER", "").with_id("m").with_content(&change);
         let operator = cluster.connect("n1");
-        cluster.say(&operator, Message { position, ..msg });
+        cluster.say(&operator, Envelope { position, ..msg });
         cluster.advance(2000);
         got(&mut cluster, &operator).concat()
     };
@@ -175,7 +175,7 @@ fn a_revoked_token_works_at_no_server_two_seconds_later() {
     assert_eq!(cluster.manage("n1", &AccountContent::Token { name: name(), token }), ["ACCOUNT"]);
     let thieves = IDS.map(|id| {
         let (thief, join) = (cluster.connect(id), with_password(id, &stolen.reveal()));
-        let hello = Message::of(Kind::ClientJoin, "alice").with_id("hello");
+        let hello = Envelope::typed("CLIENT_JOIN", "alice").with_id("hello");
         cluster.say(&thief, hello.with_content(&join));
         cluster.advance(100);
         welcomed(&mut cluster, &thief);

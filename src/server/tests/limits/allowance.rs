@@ -45,10 +45,10 @@ fn a_guest_who_has_written_enough_does_not_silence_the_next_one_with_the_name() 
         }
         cluster.advance(50);
         assert_eq!(got(&mut cluster, &eve).pop().unwrap(), "ERROR LIMIT_REACHED", "{design}");
-        cluster.say(&eve, Message::of(Kind::ClientLeave, ""));
+        cluster.say(&eve, Envelope::typed("CLIENT_LEAVE", ""));
         cluster.advance(100);
         let alice = cluster.connect("n1");
-        let hello = Message::of(Kind::ClientJoin, "alice").with_id("hello");
+        let hello = Envelope::typed("CLIENT_JOIN", "alice").with_id("hello");
         cluster.say(&alice, hello.with_content(&ClientJoin::default()));
         cluster.advance(100);
         enter(&mut cluster, &alice, "lobby");
@@ -67,7 +67,7 @@ fn a_deletion_counts_as_a_message() {
         for number in 0..6 {
             // The message does not have to exist: the deletion is written to all disks anyway.
             let deletion = Deletion { target: "a".into(), ..Deletion::default() };
-            let ask = Message::of(Kind::Delete, "").with_id(format!("d{number}"));
+            let ask = Envelope::typed("DELETE", "").with_id(format!("d{number}"));
             cluster.say(&alice, ask.in_room("lobby").with_content(&deletion));
         }
         cluster.advance(50);
@@ -83,7 +83,7 @@ fn write_long(cluster: &mut TestCluster, client: &End, id: &str) -> String {
     // It does not compress.
     let mut rng = fastrand::Rng::with_seed(1);
     let text: String = std::iter::repeat_with(|| rng.alphanumeric()).take(100_000).collect();
-    cluster.say(client, Message { content: text.as_str().into(), ..chat(id, 0) });
+    cluster.say(client, chat(id, 0).with_content(&text));
     cluster.advance(200);
     got(cluster, client).pop().unwrap()
 }
@@ -127,7 +127,7 @@ fn guests_fill_only_half_of_the_memory_until_a_message_is_deleted() {
             Limit { now: 1 << 20, most: 2 << 20, refused: 1 }
         );
         let deletion = Deletion { target: "a".into(), ..Deletion::default() };
-        let ask = Message::of(Kind::Delete, "").with_id("x").in_room("lobby");
+        let ask = Envelope::typed("DELETE", "").with_id("x").in_room("lobby");
         cluster.say(&alice, ask.with_content(&deletion));
         cluster.advance(200);
         assert_eq!(write_long(&mut cluster, &alice, "d"), "ACK d", "{design}");
@@ -142,14 +142,14 @@ fn deleted_texts_do_not_pile_up_in_the_log() {
         let guest = cluster.member("n1", &format!("g{number}"), "lobby");
         assert_eq!(write_long(&mut cluster, &guest, "a"), "ACK a");
         let deletion = Deletion { target: "a".into(), ..Deletion::default() };
-        let ask = Message::of(Kind::Delete, "").with_id("x").in_room("lobby");
+        let ask = Envelope::typed("DELETE", "").with_id("x").in_room("lobby");
         cluster.say(&guest, ask.with_content(&deletion));
         cluster.advance(200);
     }
     let texts = cluster.step(&"n1".into(), |node, _| {
         let log = node.log_engine().unwrap().log.log();
         let entries = (log.base() + 1..=log.last()).filter_map(|seq| log.read(seq));
-        entries.filter(|entry| entry.kind() == Kind::Chat).count()
+        entries.filter(|entry| entry.type_name() == "CHAT").count()
     });
     assert!(texts <= 6, "{texts}");
 }

@@ -3,11 +3,11 @@
 use super::*;
 
 /// The work that `client` is charged for `msg`, in microseconds.
-fn work_for(cluster: &mut TestCluster, client: &End, msg: Message) -> u64 {
+fn work_for(cluster: &mut TestCluster, client: &End, msg: Envelope) -> u64 {
     let work = |cluster: &TestCluster| cluster.node("n1").conns[&client.1].work.last_level();
     cluster.advance(2000);
     // This request brings the account up to date.
-    cluster.say(client, Message::of(Kind::Status, ""));
+    cluster.say(client, Envelope::typed("STATUS", ""));
     let before = work(cluster);
     cluster.say(client, msg);
     work(cluster).saturating_sub(before)
@@ -18,7 +18,7 @@ fn line_breaks_and_escaped_characters_are_charged() {
     let mut cluster = server("raft", ClientLimits::default());
     let alice = cluster.member("n1", "alice", "lobby");
     let mut work = |id: &str, text: String| {
-        let msg = Message { content: text.as_str().into(), ..chat(id, 0) };
+        let msg = chat(id, 0).with_content(&text);
         work_for(&mut cluster, &alice, msg)
     };
     assert_eq!(work("plain", "a".repeat(4000)), 0);
@@ -34,7 +34,7 @@ fn the_watch_list_of_an_unseen_session_ends_with_its_connection() {
     let alice = cluster.client("n1", "alice");
     let watch =
         UsersRequest { names: Some(vec!["bob".into()]), watch: true, ..UsersRequest::default() };
-    cluster.say(&alice, Message::of(Kind::Users, "").with_id("w").with_content(&watch));
+    cluster.say(&alice, Envelope::typed("USERS", "").with_id("w").with_content(&watch));
     let watchers = |cluster: &TestCluster| cluster.node("n1").presence.watchers.of("bob").count();
     assert_eq!(watchers(&cluster), 1);
     cluster.hang_up(&alice);
@@ -45,7 +45,7 @@ fn the_watch_list_of_an_unseen_session_ends_with_its_connection() {
 pub(super) fn log_in(cluster: &mut TestCluster) -> End {
     let session = cluster.connect("n1");
     let join = ClientJoin { password: Some("sesame".into()), ..ClientJoin::default() };
-    let hello = Message::of(Kind::ClientJoin, "eve").with_id("hello");
+    let hello = Envelope::typed("CLIENT_JOIN", "eve").with_id("hello");
     cluster.say(&session, hello.with_content(&join));
     cluster.advance(100);
     session
@@ -59,7 +59,7 @@ fn the_sessions_of_one_user_have_one_share_of_the_time() {
     let guest = cluster.client("n1", "bob");
     let is_answered = |cluster: &mut TestCluster, client: &End| {
         cluster.take(client);
-        cluster.say(client, Message::of(Kind::Heartbeat, "").with_id("ping"));
+        cluster.say(client, Envelope::typed("HEARTBEAT", "").with_id("ping"));
         got(cluster, client) == ["ACK ping"]
     };
     assert!(is_answered(&mut cluster, &idle));
@@ -97,7 +97,7 @@ fn a_client_leave_is_free_only_if_it_ends_the_connection() {
     let eve = cluster.member("n1", "eve", "lobby");
     let leave = |bytes| {
         let content = serde_json::json!({ "quits": "x".repeat(bytes) });
-        Message::of(Kind::ClientLeave, "").with_content(&content)
+        Envelope::typed("CLIENT_LEAVE", "").with_content(&content)
     };
     assert!(work_for(&mut cluster, &eve, leave(1 << 20)) > 50_000);
     cluster.say(&eve, leave(10));
@@ -112,7 +112,7 @@ fn a_paused_request_goes_on_before_a_history_of_the_same_user() {
     let (laptop, phone) = (log_in(&mut cluster), log_in(&mut cluster));
     cluster.step(&laptop.0, |node, step| node.charge_user(laptop.1, u64::MAX, step));
     cluster.take(&phone);
-    cluster.say(&phone, Message::of(Kind::Heartbeat, "").with_id("ping"));
+    cluster.say(&phone, Envelope::typed("HEARTBEAT", "").with_id("ping"));
     while !cluster.step(&laptop.0, |node, step| node.may_be_told(laptop.1, false, step)) {
         cluster.advance(50);
     }

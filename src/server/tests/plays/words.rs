@@ -9,12 +9,12 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use super::Play;
-use crate::domain::content::{
-    ElectionContent, ErrorContent, Heartbeat, Held, Hello, Joined, MetadataContent, Position,
-    SyncContent,
-};
-use crate::domain::{Incarnation, Kind, Message, NodeId, VectorClock};
+use crate::domain::{Incarnation, NodeId, VectorClock};
 use crate::network::ConnId;
+use crate::protocol::content::{
+    ElectionContent, Heartbeat, Held, Hello, Joined, MetadataContent, Position, SyncContent,
+};
+use crate::protocol::{Envelope, Message, PeerMessage, Refusal};
 use crate::server::MetadataStore;
 use crate::server::election::BullyElection;
 use crate::server::election::bully::BullyMessage;
@@ -177,14 +177,14 @@ impl Play {
         person.map(|(who, _)| who.clone())
     }
 
-    fn told(&mut self, end: &(NodeId, ConnId), msg: &Message) -> Option<String> {
+    fn told(&mut self, end: &(NodeId, ConnId), msg: &Envelope) -> Option<String> {
         let who = self.who(end)?;
-        let mut line = match msg.kind() {
-            Kind::Chat => format!("{who} is shown {}", msg.message_id),
-            Kind::Ack if msg.message_id == "hello" => {
+        let mut line = match msg.type_name() {
+            "CHAT" => format!("{who} is shown {}", msg.message_id),
+            "ACK" if msg.message_id == "hello" => {
                 format!("{who} is welcome at {}", end.0)
             }
-            Kind::Ack if msg.message_id == "join" => {
+            "ACK" if msg.message_id == "join" => {
                 let joined: Joined = msg.content.parse().unwrap();
                 let mut line = format!("{who} joins {}", msg.room_id);
                 if let Some(Position::Clock(gap)) = &joined.gap {
@@ -192,15 +192,15 @@ impl Play {
                 }
                 line
             }
-            Kind::Ack => format!("{who} gets ACK {}", msg.message_id),
-            Kind::Heartbeat => {
-                self.cluster.say(end, Message::of(Kind::Heartbeat, ""));
+            "ACK" => format!("{who} gets ACK {}", msg.message_id),
+            "HEARTBEAT" => {
+                self.cluster.say(end, Envelope::typed("HEARTBEAT", ""));
                 return None;
             }
-            Kind::JoinRoom => format!("{who} is told: {} joins", msg.sender_id),
-            Kind::LeaveRoom => format!("{who} is told: {} leaves", msg.sender_id),
-            Kind::Error => {
-                let error: ErrorContent = msg.content.parse().unwrap();
+            "JOIN_ROOM" => format!("{who} is told: {} joins", msg.sender_id),
+            "LEAVE_ROOM" => format!("{who} is told: {} leaves", msg.sender_id),
+            "ERROR" => {
+                let error: Refusal = msg.content.parse().unwrap();
                 let again = if error.retryable { " (retryable)" } else { "" };
                 let reason = self.lives.text(&error.reason);
                 format!("{who} is told {}{again}: {reason}", error.code)
@@ -222,14 +222,14 @@ impl Play {
     }
 
     /// A message between servers: its kind, as used by `trace`, and its description.
-    fn sent(&self, msg: &Message) -> Option<(String, String)> {
-        let kind = msg.kind().as_str();
-        let words = match msg.kind() {
-            Kind::Chat => {
+    fn sent(&self, msg: &Envelope) -> Option<(String, String)> {
+        let kind = msg.type_name();
+        let words = match msg.type_name() {
+            "CHAT" => {
                 let stamp = msg.vector_clock.as_ref().map(|clock| self.lives.clock(clock));
                 format!("{kind} {} {}", msg.message_id, stamp.unwrap_or_default())
             }
-            Kind::Ack => {
+            "ACK" => {
                 let held: Held = msg.content.parse().ok()?;
                 let life = self.lives.name(&held.origin);
                 let rooms = held.rooms.values();
@@ -238,8 +238,8 @@ impl Play {
                 });
                 rooms.collect::<Vec<_>>().join("; ")
             }
-            Kind::Sync => return self.sync(msg),
-            Kind::Hello => {
+            "SYNC" => return self.sync(msg),
+            "HELLO" => {
                 let hello: Hello = msg.content.parse().ok()?;
                 format!(
                     "{kind} {}{}",
@@ -247,22 +247,22 @@ impl Play {
                     self.in_term(hello.term)
                 )
             }
-            Kind::Heartbeat => {
+            "HEARTBEAT" => {
                 let beat: Heartbeat = msg.content.parse().ok()?;
                 format!("{kind}{}", self.in_term(beat.term))
             }
-            Kind::Election | Kind::ElectionOk | Kind::Coordinator => {
+            "ELECTION" | "ELECTION_OK" | "COORDINATOR" => {
                 // In the design `sequencer` they speak of votes.
                 let of_log = || self.lives.text(&trace_words(msg, None).say);
                 let words = self.election(msg).unwrap_or_else(of_log);
                 return Some(("election".into(), format!("{kind} {words}")));
             }
-            Kind::MetadataUpdate => format!("{kind} {}", metadata(msg)?),
-            Kind::RequestVote | Kind::AppendEntries => {
+            "METADATA_UPDATE" => format!("{kind} {}", metadata(msg)?),
+            "REQUEST_VOTE" | "APPEND_ENTRIES" => {
                 format!("{kind} {}", self.lives.text(&trace_words(msg, None).say))
             }
-            Kind::Error => {
-                let error: ErrorContent = msg.content.parse().ok()?;
+            "ERROR" => {
+                let error: Refusal = msg.content.parse().ok()?;
                 format!("{kind} {}", error.code)
             }
             _ => return Some(("presence".into(), format!("{kind} {}", msg.sender_id))),
@@ -270,8 +270,8 @@ impl Play {
         Some((kind.to_lowercase(), words))
     }
 
-    fn election(&self, msg: &Message) -> Option<String> {
-        match BullyElection::parse_message(msg) {
+    fn election(&self, msg: &Envelope) -> Option<String> {
+        match PeerMessage::of_ring(msg).ok().as_ref().and_then(BullyElection::parse_message) {
             Some(BullyMessage::Question(question)) => {
                 return Some(format!("of {}, round {}", question.candidate, question.counter));
             }
@@ -300,7 +300,7 @@ impl Play {
         })
     }
 
-    fn sync(&self, msg: &Message) -> Option<(String, String)> {
+    fn sync(&self, msg: &Envelope) -> Option<(String, String)> {
         let words = match msg.content.parse().ok()? {
             SyncContent::Clocks { rooms, reply } => {
                 let rooms: Vec<String> = rooms
@@ -404,7 +404,7 @@ impl Play {
     }
 }
 
-fn metadata(msg: &Message) -> Option<String> {
+fn metadata(msg: &Envelope) -> Option<String> {
     Some(match msg.content.parse().ok()? {
         MetadataContent::Request { room_id } => format!("request {room_id}"),
         MetadataContent::Collect { term } => format!("collect in term {}", term.counter),

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::people::{Person, orders_for};
 use super::world::{World, message};
-use crate::domain::Message;
+use crate::protocol::Envelope;
 
 fn team() -> World {
     World::team(1, 0)
@@ -338,7 +338,7 @@ fn an_invitation_for_many_claims_the_name_of_each_newcomer() {
     );
     world.sites[1].say(
         &dan,
-        Message { sender_id: "dan".into(), ..message("CLIENT_JOIN", "hello", "", &join) },
+        Envelope { sender_id: "dan".into(), ..message("CLIENT_JOIN", "hello", "", &join) },
     );
     assert_eq!(listed(&mut world, "cem", "lobby")["members"], 4);
     assert_eq!(

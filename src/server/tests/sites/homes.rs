@@ -5,7 +5,7 @@ use serde_json::json;
 use super::features::listed;
 use super::people::{Person, orders_for};
 use super::world::World;
-use crate::domain::{Kind, Message};
+use crate::protocol::{Message, RecordType};
 use crate::server::replicated_log::LogEngine;
 use crate::server::settings::Retain;
 
@@ -273,7 +273,9 @@ fn a_mirror_that_has_dropped_messages_passes_on_no_gap() {
     let forget = json!({"up_to": world.index(1, "lobby", "text 19"), "until_ms": 0});
     world.sites[1].step(&"s1n1".into(), |node, step| {
         let (engine, _) = node.parts::<LogEngine>().unwrap();
-        engine.appender().append_own(Message::of(Kind::Forget, "s1n1").with_content(&forget), step)
+        engine
+            .appender()
+            .append_own(Message::of(RecordType::Forget, "s1n1").with_content(&forget), step)
     });
     world.until("it has dropped them", |it| it.texts(1, "lobby").len() == 10);
     world.cuts.clear();

@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::world::{World, is_open, message};
-use crate::domain::{Message, Secret, Token};
+use crate::domain::{Secret, Token};
+use crate::protocol::Envelope;
 use crate::server::test_cluster::{End, TestCluster};
 
 #[derive(Default)]
@@ -21,9 +22,9 @@ pub(super) struct Person {
     /// The read marker of each room, and an index at which the server had it.
     markers: BTreeMap<String, (u64, u64)>,
     /// Each with whether this connection has carried it.
-    pub(super) pending: Vec<(Message, bool)>,
+    pub(super) pending: Vec<(Envelope, bool)>,
     /// The requests with their answers.
-    pub(super) done: Vec<(Message, Value)>,
+    pub(super) done: Vec<(Envelope, Value)>,
     pub(super) heard: Vec<Value>,
 }
 
@@ -105,7 +106,7 @@ impl Person {
         let end = cluster.connect(id.as_str());
         cluster.say(
             &end,
-            Message { sender_id: self.name.clone(), ..message("CLIENT_JOIN", "hello", "", &join) },
+            Envelope { sender_id: self.name.clone(), ..message("CLIENT_JOIN", "hello", "", &join) },
         );
         (self.end, self.is_welcome, self.heard_ms) = (Some(end), false, ms);
         self.pending.iter_mut().for_each(|it| it.1 = false);

@@ -5,8 +5,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use serde_json::{Value, json};
 
 use super::people::Person;
-use crate::domain::{Message, NodeId};
+use crate::domain::NodeId;
 use crate::network::transport::OWN_ADDR;
+use crate::protocol::Envelope;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
@@ -19,7 +20,7 @@ pub(super) const WALL_MS: u64 = 1_800_000_000_000;
 /// A connection between two sites. Each side has what is on its way to it; `None` is the end.
 struct Wire {
     sides: [(usize, End); 2],
-    queues: [VecDeque<(u64, Option<Message>)>; 2],
+    queues: [VecDeque<(u64, Option<Envelope>)>; 2],
 }
 
 /// What has arrived from other sites.
@@ -45,8 +46,8 @@ pub(super) struct World {
     wires: Vec<Wire>,
 }
 
-pub(super) fn message(kind: &str, id: &str, room: &str, content: &Value) -> Message {
-    Message::deserialize(
+pub(super) fn message(kind: &str, id: &str, room: &str, content: &Value) -> Envelope {
+    Envelope::deserialize(
         &json!({"type": kind, "message_id": id, "room_id": room, "content": content}).to_string(),
     )
     .unwrap()
@@ -138,11 +139,7 @@ impl World {
     }
 
     pub(super) fn texts(&self, site: usize, room: &str) -> Vec<String> {
-        self.state(site)
-            .messages(room)
-            .iter()
-            .map(|it| crate::domain::ChatText::parse(it.content.text()).text.into())
-            .collect()
+        self.state(site).messages(room).iter().map(|entry| entry.post().text().into()).collect()
     }
 
     /// The index that the message with `text` has at `site`.
@@ -159,7 +156,7 @@ impl World {
     /// The messages of `room` with their details, in a form that must be the same at all sites.
     pub(super) fn view(&self, site: usize, room: &str) -> Vec<Value> {
         let state = self.state(site);
-        let view = |(msg, text): (&crate::domain::Entry, String)| {
+        let view = |(msg, text): (&crate::protocol::Entry, String)| {
             let read = state.messages.cache().patiently(|| {
                 let details = state.messages.details(room, msg.seq.unwrap())?;
                 Ok((
@@ -289,7 +286,11 @@ impl World {
                 break;
             };
             if self.too_old == Some(*from) {
-                let json = msg.content.text_or_json().replace(r#""upgrade""#, r#""unknown""#);
+                let json = msg
+                    .content
+                    .object()
+                    .unwrap_or_default()
+                    .replace(r#""upgrade""#, r#""unknown""#);
                 if let Ok(content) = serde_json::from_str::<Value>(&json) {
                     msg = msg.with_content(&content);
                 }
@@ -297,7 +298,8 @@ impl World {
             self.traffic.packets += 1;
             self.traffic.bytes += msg.to_frame().len() as u64;
             self.traffic.rows +=
-                msg.content.text_or_json().matches(r#""body":{"said""#).count() as u64;
+                msg.content.object().unwrap_or_default().matches(r#""body":{"said""#).count()
+                    as u64;
             self.sites[*to].say(receiver, msg);
         }
         is_open(&self.sites[*to], receiver)

@@ -9,7 +9,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::domain::{Key, Message, NodeId, ServerState};
+use crate::domain::{Key, NodeId, ServerState};
+use crate::protocol::Envelope;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::replicated_log::LogEngine;
 use crate::server::test_cluster::{End, TestCluster, config};
@@ -90,7 +91,7 @@ impl<W: Worker, S: Service<W>> Play<W, S> {
     fn ask(&mut self, client: &End, mut request: Value) {
         self.count += 1;
         request["message_id"] = json!(format!("r{}", self.count));
-        self.cluster.say(client, Message::deserialize(&request.to_string()).unwrap());
+        self.cluster.say(client, Envelope::deserialize(&request.to_string()).unwrap());
         self.cluster.advance(100);
         let answers = json!(self.cluster.take(client));
         let answer = answers

@@ -1,8 +1,8 @@
 use super::*;
 use crate::domain::Secret;
-use crate::domain::content::Role;
-use crate::domain::content::login::Passwords;
-use crate::domain::content::operation::Original;
+use crate::protocol::content::Role;
+use crate::protocol::content::login::Passwords;
+use crate::protocol::content::operation::Original;
 use crate::server::chat_state::push::PushKey;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::test_cluster::add_account;

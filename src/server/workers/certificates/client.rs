@@ -19,11 +19,11 @@ use ureq::{Agent, Body};
 
 use super::order::Problem;
 use super::{AcmeSettings, Orderer, Request, Resource};
-use crate::domain::content::certificate::PEM_BYTES_MAX;
 use crate::network::http_client::{self, Failure, header, retry_after, time_for};
 use crate::network::tls::ordered::{
     DerivedKey, answers_challenge, chain_in, check_issued, renewal_id, signing_request,
 };
+use crate::protocol::content::certificate::PEM_BYTES_MAX;
 use crate::server::chat_state::certificates::Held;
 use crate::server::replicated_log::services::certificates::mark_of;
 use crate::server::workers::carrier::Client;

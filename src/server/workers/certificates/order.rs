@@ -18,8 +18,8 @@ use serde::Deserialize;
 
 use super::renewal::Window;
 use super::{AcmeSettings, Orderer};
-use crate::domain::{Kind, Message};
 use crate::network::http_client::{Failure, Repeats};
+use crate::protocol::Message;
 use crate::server::chat_state::certificates::{CertificateEntry, Held, Stage};
 use crate::server::replicated_log::services::certificates::mark_of;
 use crate::server::workers::leader::Leader;
@@ -221,7 +221,7 @@ impl Attempt {
 
     fn commit(&mut self, stage: Stage, leader: &mut Leader<Orderer>) {
         let entry = CertificateEntry::Attempt { name: self.name.clone(), stage };
-        leader.commit(Message::of(Kind::Certificate, "").with_content(&entry));
+        leader.commit(Message::entry("", &entry));
         self.stage_began = leader.now;
     }
 

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use serde::Deserialize;
 
 use super::{Orderer, Request, Resource};
-use crate::domain::{Kind, Message};
 use crate::network::backoff::Backoff;
 use crate::network::http_client::Failure;
+use crate::protocol::Message;
 use crate::server::chat_state::certificates::CertificateEntry;
 use crate::server::workers::leader::Leader;
 
@@ -123,7 +123,7 @@ impl Inquiries {
             at_ms.filter(|at_ms| Some(*at_ms) != leader.state.certificates.renew_ms(&name))
         {
             let entry = CertificateEntry::Renewal { name, salt, at_ms };
-            leader.commit(Message::of(Kind::Certificate, "").with_content(&entry));
+            leader.commit(Message::entry("", &entry));
         }
     }
 }

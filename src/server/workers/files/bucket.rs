@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use super::keeper::{LOOK_INTERVAL, REST_FACTOR, SWEEP_INTERVAL};
 use super::{Cache, FileService};
-use crate::domain::content::operation::BucketStatus;
+use crate::protocol::content::operation::BucketStatus;
 use crate::server::replicated_log::period_ms;
 use crate::storage::uploads::FileId;
 

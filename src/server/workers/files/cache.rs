@@ -11,8 +11,8 @@ use std::time::SystemTime;
 
 use parking_lot::Mutex;
 
-use crate::domain::content::operation::Ownership;
 use crate::domain::{ClusterId, Index};
+use crate::protocol::content::operation::Ownership;
 use crate::storage::files::{find, if_present};
 use crate::storage::objects::{FILES, Objects, name_of};
 use crate::storage::uploads::{FileId, Uploads, id_of};

@@ -17,7 +17,7 @@ use super::Reach;
 use super::orders::now_ms;
 use super::usage;
 use crate::domain::Index;
-use crate::domain::content::operation::{DiskStatus, Progress, Task};
+use crate::protocol::content::operation::{DiskStatus, Progress, Task};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::jumps::LONG_WAIT_MS;
 use crate::server::replicated_log::period_ms;

@@ -14,13 +14,13 @@ use std::io::{ErrorKind, Read};
 use std::time::{Duration, Instant};
 
 use super::Shell;
-use crate::domain::content::{FileSynced, media_of};
 use crate::domain::emoji::LOGO_PATH;
-use crate::domain::refusal_text::sentence;
+use crate::domain::sentence::sentence;
 use crate::domain::ticket::{IMPORTER, Ticket};
 use crate::domain::{Index, Key};
 use crate::gateway::web::transfer::{Download, Files, Refused};
 use crate::network::transfer;
+use crate::protocol::content::{FileSynced, media_of};
 use crate::server::chat_state::Overview;
 use crate::server::core::Core;
 use crate::server::core::jobs::Reports;

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use super::FileService;
 use crate::domain::ClusterId;
-use crate::domain::content::operation::{Order, Progress, Task};
+use crate::protocol::content::operation::{Order, Progress, Task};
 use crate::server::settings::Retain;
 use crate::storage::objects::generations::Backups;
 use crate::storage::objects::{BackupPlan, Objects, try_writing};

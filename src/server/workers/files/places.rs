@@ -12,7 +12,7 @@ use std::time::Duration;
 use crossbeam_channel::bounded;
 
 use super::{Cache, Checks, FileService, Shell, backups};
-use crate::domain::content::operation::{Progress, Skip};
+use crate::protocol::content::operation::{Progress, Skip};
 use crate::server::core::jobs::Reports;
 use crate::server::settings::Retain;
 use crate::storage::objects::{BackupPlan, FILES, Objects, Stores, owner, try_writing};

@@ -7,8 +7,9 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::leader::{Job, Leader, TICK, Worker};
-use crate::domain::content::mail::{Mail, MailSettings};
-use crate::domain::{Kind, Message, Secret};
+use crate::domain::Secret;
+use crate::protocol::Message;
+use crate::protocol::content::mail::{Mail, MailSettings};
 use crate::server::chat_state::jumps::SHORT_WAIT_MS;
 use crate::server::chat_state::mail::{Change, Letter, MailEntry, Purpose};
 use crate::server::chat_state::store::Read;
@@ -87,7 +88,7 @@ fn give_up(user: &str, letter: Letter, reason: String, leader: &mut Leader<Maile
 }
 
 fn commit(user: &str, change: Change, leader: &mut Leader<Mailer>) {
-    leader.commit(Message::of(Kind::Mail, "").with_content(&MailEntry::Of(user.into(), change)));
+    leader.commit(Message::entry("", &MailEntry::Of(user.into(), change)));
 }
 
 /// Fixes the `Message-ID` and the link of a mail.

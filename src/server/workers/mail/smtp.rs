@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 
 use super::schedule::{Setback, SmtpFailure, SmtpStep};
 use super::{Mailer, Request};
-use crate::domain::content::mail::{Encryption, Mail, MailSettings, SmtpServer};
+use crate::protocol::content::mail::{Encryption, Mail, MailSettings, SmtpServer};
 use crate::server::workers::carrier::Client;
 
 /// How long the server may be silent.

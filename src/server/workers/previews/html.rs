@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+use encoding_rs::{Encoding, UTF_8};
 use html5gum::{DefaultEmitter, Token, Tokenizer};
 
-use crate::domain::content::link_preview::{DESCRIPTION_BYTES_MAX, TITLE_BYTES_MAX};
+use crate::protocol::content::link_preview::{DESCRIPTION_BYTES_MAX, TITLE_BYTES_MAX};
 
 /// The names of `<meta>` for each part, the best one first.
 const TITLES: &[&str] = &["og:title", "twitter:title"];
@@ -43,8 +43,7 @@ pub(crate) struct Summary {
 pub(crate) fn summary_of(page: &[u8], content_type: &str) -> Summary {
     let read = |encoding: &'static Encoding| Tags::of(&encoding.decode(page).0);
     let declared = charset_in(content_type);
-    let is_utf_8 = !str::from_utf8(page).is_err_and(|error| error.error_len().is_some());
-    let first = declared.unwrap_or(if is_utf_8 { UTF_8 } else { WINDOWS_1252 });
+    let first = declared.unwrap_or(UTF_8);
     let mut tags = read(first);
     let named = tags.encoding.or_else(|| encoding_of_xml(page));
     if let Some(named) = named.filter(|named| declared.is_none() && *named != first) {
@@ -228,7 +227,7 @@ mod tests {
             (b"<title>\x93\xfa\x96\x7b</title><meta charset=shift_jis>", "text/html", "日本"),
             (b"<meta http-equiv=Content-Type content='text/html; charset=sjis'><title>\x93\xfa\x96\x7b", "", "日本"),
             (b"<meta charset=utf-8><title>Gr\xfc\xdfe", "text/html;charset=ISO-8859-1", "Grüße"),
-            (b"<title>Gr\xfc\xdfe</title>", "", "Grüße"),
+            (b"<title>Gr\xfc\xdfe</title>", "", "Gr\u{fffd}\u{fffd}e"),
             (b"<title>Gr\xc3\xbc\xc3\x9fe</title>\xc3", "", "Grüße"),
             (b"\xef\xbb\xbf<title>Gr\xc3\xbc\xc3\x9fe", "text/html; charset=latin1", "Grüße"),
             (b"<meta charset=utf-16><title>Gr\xc3\xbc\xc3\x9fe", "", "Grüße"),

@@ -4,9 +4,9 @@ use percent_encoding::percent_decode_str;
 use url::Url;
 
 use super::html;
-use crate::domain::content::link_preview::{LinkPreview, TITLE_BYTES_MAX, address_of};
-use crate::domain::content::media_of;
 use crate::domain::host_name::ascii_host;
+use crate::protocol::content::link_preview::{LinkPreview, TITLE_BYTES_MAX, address_of};
+use crate::protocol::content::media_of;
 
 /// The most redirects of a page, and of its picture.
 const REDIRECTS_MAX: usize = 5;

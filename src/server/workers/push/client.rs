@@ -13,8 +13,8 @@ use ureq::Agent;
 use ureq::unversioned::transport::DefaultConnector;
 
 use super::{Attempt, PushSettings, Pusher, encryption};
-use crate::domain::content::{Notification, Subscription};
 use crate::network::http_client;
+use crate::protocol::content::{Notification, Subscription};
 use crate::server::chat_state::push::PushKey;
 use crate::server::workers::addresses;
 use crate::server::workers::carrier::Client;
@@ -97,7 +97,7 @@ impl Client<Pusher> for PushClient {
         };
         let left_ms = LASTS_MS.saturating_sub(now_ms.saturating_sub(notification.ms));
         // The service reads the topic, and must not learn the room from it.
-        let topic = Sha256::new().chain_update(&to.auth).chain_update(&notification.room_id);
+        let topic = Sha256::new().chain_update(&*to.auth).chain_update(&notification.room_id);
         let agent = match &self.proxied {
             Some((agent, domains)) if addresses::is_within(&to.endpoint, domains) => agent,
             _ => &self.agent,

@@ -14,9 +14,10 @@ use std::time::{Duration, Instant};
 
 use super::leader::{Leader, Worker};
 use super::{Shell, carrier};
-use crate::domain::content::Notification;
+use crate::domain::Index;
 use crate::domain::outbound::Outbound;
-use crate::domain::{Index, Kind, Message};
+use crate::protocol::Message;
+use crate::protocol::content::Notification;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::push::Subscribed;
 use crate::server::chat_state::store::Read;
@@ -97,8 +98,10 @@ impl Worker for Pusher {
         for _ in 0..DEVICES_AT_ONCE {
             let Some((device, indexes)) = self.schedule.next_ready() else {
                 if self.schedule.has_news && is_due(&mut self.next_entry, ROUND, leader.now) {
-                    let entry = Message::of(Kind::Push, leader.core.server_id.as_str());
-                    leader.commit(entry.with_content(&self.schedule.take_entry()));
+                    leader.commit(Message::entry(
+                        leader.core.server_id.as_str(),
+                        &self.schedule.take_entry(),
+                    ));
                 }
                 return Ok(());
             };

@@ -1,7 +1,8 @@
 //! What the `indexer` reads from the store. Each function takes a bounded time, because the node is locked meanwhile.
 
-use crate::domain::content::Cause;
-use crate::domain::{ChatText, Index, Kind, Message};
+use crate::domain::Index;
+use crate::protocol::Message;
+use crate::protocol::content::Cause;
 use crate::search::index::{Origin, Part, Progress};
 use crate::server::chat_state::store::{Item, Key, MessageStore, Read, Seek, WhichRooms};
 
@@ -50,7 +51,7 @@ pub(super) fn next_part(
             Item::Deletion { of, .. } => part.deleted.push(of),
             Item::Change { seq, of } if store.details(room_id, seq)?.cause == Some(Cause::Edit) => {
                 let found = with_file_names(store, room_id, of)?;
-                let found = found.filter(|msg| msg.kind() == Kind::Chat);
+                let found = found.filter(Message::is_chat);
                 bytes += found.as_ref().map_or(0, |msg| msg.content.text().len());
                 part.edited.extend(found.map(|msg| (of, msg)));
             }
@@ -68,7 +69,7 @@ pub(super) fn next_part(
 
 /// The names of the files of `msg`, which is at the index `seq`. A space precedes each.
 pub(super) fn file_names(store: &impl MessageStore, msg: &Message, seq: Index) -> Read<String> {
-    if ChatText::parse(msg.content.text()).files().is_empty() {
+    if msg.post().files().is_empty() {
         return Ok(String::new());
     }
     let files = store.details(&msg.room_id, seq)?.files;
@@ -106,6 +107,7 @@ pub(super) fn origin_at(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::protocol::RecordType;
     use crate::server::chat_state::MessageStorage;
 
     #[test]
@@ -113,7 +115,7 @@ mod tests {
         let mut store = MessageStorage::default();
         for seq in 1..=600 {
             let room_id = if seq == 300 { "quiet" } else { "lobby" };
-            store.store(seq, &Message::of(Kind::Chat, "bob").in_room(room_id), seq);
+            store.store(seq, &Message::of(RecordType::Chat, "bob").in_room(room_id), seq);
         }
         let origin = |store: &MessageStorage, seq| origin_at(store, "lobby", seq).unwrap();
         let before = origin(&store, 20);
@@ -143,7 +145,7 @@ mod tests {
         let mut store = MessageStorage::default();
         let all = [1, WINDOW, WINDOW + 1, 9 * WINDOW];
         for seq in all {
-            store.store(seq, &Message::of(Kind::Chat, "bob").in_room("lobby"), seq);
+            store.store(seq, &Message::of(RecordType::Chat, "bob").in_room("lobby"), seq);
         }
         let (goal, mut after) = (Progress { up_to: all[3], forgotten: 0 }, 0);
         for expected in [&all[..2], &all[2..3], &all[3..]] {

@@ -10,9 +10,9 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use super::{Search, parts};
-use crate::domain::content::SearchPage;
-use crate::domain::stamped_chat::as_shown;
-use crate::domain::{Index, Kind};
+use crate::domain::Index;
+use crate::protocol::content::SearchPage;
+use crate::protocol::stamped_chat::as_shown;
 use crate::search::index::{Caller, Loaded, Order, Reader, Scope};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::replicated_log::SearchJob;
@@ -146,7 +146,7 @@ impl Caller for Running<'_> {
                 return Ok(Loaded::TooLate);
             }
             let found = engine.storage.messages.message(room_id, seq)?;
-            let chat = found.filter(|msg| msg.kind() == Kind::Chat);
+            let chat = found.filter(crate::protocol::Message::is_chat);
             let Some(chat) = chat else { return Ok(Loaded::Gone) };
             let files = parts::file_names(engine.storage.messages.history(), &chat, seq)?;
             Ok(Loaded::Message(as_shown(&chat).into(), files))

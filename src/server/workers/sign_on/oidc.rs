@@ -19,10 +19,10 @@ use ureq::{Agent, Body};
 
 use self::claims::Purpose;
 use crate::domain::Secret;
-use crate::domain::content::login::SignOn;
 use crate::domain::outbound::Outbound;
 use crate::domain::provider::{Identity, ProviderSettings, Rejection, Verdict, is_safe_url};
 use crate::network::http_client::{self, Failure, Repeats};
+use crate::protocol::content::login::SignOn;
 
 pub(crate) mod claims;
 mod person;

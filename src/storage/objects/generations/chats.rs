@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
 
 use super::{Backups, Generation, path_in};
-use crate::domain::content::ancestry::copies::CopyRank;
 use crate::domain::{ClusterId, Index};
+use crate::protocol::content::ancestry::copies::CopyRank;
 
 /// The longest list of given-up generations, in bytes: over 20,000 names.
 const LIST_BYTES_MAX: u64 = 1 << 20;

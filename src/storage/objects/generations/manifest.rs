@@ -9,8 +9,8 @@ use std::path::{Component, Path};
 use serde::{Deserialize, Serialize};
 
 use super::damaged;
-use crate::domain::content::ancestry::copies::CopyRank;
 use crate::domain::{Index, Key};
+use crate::protocol::content::ancestry::copies::CopyRank;
 use crate::storage::objects::name_of;
 use crate::storage::uploads::FileId;
 

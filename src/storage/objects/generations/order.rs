@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Generation;
-use crate::domain::content::ancestry::copies::{CopyRank, latest};
+use crate::protocol::content::ancestry::copies::{CopyRank, latest};
 
 /// Generations of one chat, with their ranks.
 pub(crate) struct Ranking<'a> {

@@ -8,8 +8,8 @@ use std::io::{self, ErrorKind};
 
 use super::order::Ranking;
 use super::{Backups, Generation, Manifest, SERVERS, incomplete, path_in};
-use crate::domain::content::ancestry::copies::CopyRank;
 use crate::domain::{ClusterId, Index};
+use crate::protocol::content::ancestry::copies::CopyRank;
 
 /// What a manifest and the list of objects say about a generation. Only a restore reads all bytes.
 #[derive(Debug, Default)]

@@ -4,8 +4,8 @@ use tempfile::{TempDir, tempdir};
 
 use super::*;
 use crate::domain::Term;
-use crate::domain::content::FileHash;
-use crate::domain::content::ancestry::copies::CopyRank;
+use crate::protocol::content::FileHash;
+use crate::protocol::content::ancestry::copies::CopyRank;
 
 const NOW_MS: u64 = 100_000;
 

@@ -13,7 +13,7 @@ use crate::sim::agenda::Host;
 use crate::sim::links::Packet;
 use crate::sim::plan::{chance, stream};
 use crate::sim::world::World;
-use roundtable::domain::{Message, MessageType};
+use roundtable::protocol::Envelope;
 use roundtable::server::Design;
 
 /// The most clubs in a run.
@@ -143,8 +143,8 @@ impl World {
     }
 
     /// Notes `msg`, if it acknowledges a member's request.
-    pub(super) fn receives_as_member(&mut self, msg: &Message) {
-        if msg.message_type != MessageType::Ack {
+    pub(super) fn receives_as_member(&mut self, msg: &Envelope) {
+        if msg.type_name() != "ACK" {
             return;
         }
         let Some(what) = self.members.open.remove(&msg.message_id) else { return };

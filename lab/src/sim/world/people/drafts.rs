@@ -19,8 +19,9 @@ use crate::sim::plan::{chance, stream};
 use crate::sim::world::{World, instant};
 use roundtable::client::ClientEvent as Told;
 use roundtable::client::session::Question;
-use roundtable::domain::content::{ErrorContent, JoinRoom};
-use roundtable::domain::{Entry, Index, Kind, Message, MessageType};
+use roundtable::domain::Index;
+use roundtable::protocol::content::JoinRoom;
+use roundtable::protocol::{Entry, Envelope, Refusal};
 use roundtable::server::Design;
 use roundtable::server::settings::Retain;
 use roundtable::storage::history::BlockSource;
@@ -122,12 +123,12 @@ impl World {
     }
 
     fn request_change(&mut self, host: Host, id: &str, change: Change, content: &Value) {
-        let kind = if change == Change::Edit { Kind::Edit } else { Kind::React };
+        let type_name = if change == Change::Edit { "EDIT" } else { "REACT" };
         let Some(draft) = self.drafting.drafts.get_mut(id) else { return };
         let of = (id.to_string(), draft.requested.len());
         draft.requested.push((change, Answer::Open));
         let person = self.person(host);
-        let request = Message::of(kind, &person.user).with_id(format!("{id}-c{}", of.1));
+        let request = Envelope::typed(type_name, &person.user).with_id(format!("{id}-c{}", of.1));
         let request = request.in_room(ROOM).with_content(content);
         person.changes.push(Unanswered { request: request.clone(), of });
         self.send_in_room(host, &request);
@@ -135,13 +136,13 @@ impl World {
 
     /// The id of the request is its time.
     fn read_thread(&mut self, host: Host, index: Index) {
-        let request = Message::of(Kind::Thread, &self.person(host).user).in_room(ROOM);
+        let request = Envelope::typed("THREAD", &self.person(host).user).in_room(ROOM);
         let request = request.with_id(self.agenda.now().to_string());
         self.send_in_room(host, &request.with_content(&json!({"index": index})));
     }
 
     /// Sends `request` if the connection of `host` has joined the room.
-    fn send_in_room(&mut self, host: Host, request: &Message) {
+    fn send_in_room(&mut self, host: Host, request: &Envelope) {
         let person = self.person(host);
         let is_in = person.session.is_online() && person.screen.due.is_some();
         let Some(conn) = person.conn().filter(|_| is_in) else { return };
@@ -151,15 +152,15 @@ impl World {
     }
 
     /// Notes that the session of `host` sends `msg`, and lets its CLIENT_JOIN accept UPDATE.
-    pub(super) fn sends_for_drafts(&mut self, host: Host, msg: Message) -> Message {
+    pub(super) fn sends_for_drafts(&mut self, host: Host, msg: Envelope) -> Envelope {
         let now = self.agenda.now();
-        match msg.message_type {
-            MessageType::ClientJoin if self.drafting.parts > 0 => {
+        match msg.type_name() {
+            "CLIENT_JOIN" if self.drafting.parts > 0 => {
                 let mut content: Value = msg.content.parse().unwrap_or_default();
                 content["accepts"] = json!(["UPDATE"]);
                 return msg.with_content(&content);
             }
-            MessageType::JoinRoom if msg.room_id == ROOM => {
+            "JOIN_ROOM" if msg.room_id == ROOM => {
                 let resumes = msg.content.parse().is_ok_and(|it: JoinRoom| it.after.is_some());
                 self.person(host).screen.joins(resumes, now);
             }
@@ -169,15 +170,15 @@ impl World {
     }
 
     /// Notes what `msg` tells the user of `host` about drafts. Once the room is joined again, repeats the unanswered changes.
-    pub(super) fn receives_for_drafts(&mut self, host: Host, msg: &Message) {
+    pub(super) fn receives_for_drafts(&mut self, host: Host, msg: &Envelope) {
         self.note_answer(host, msg);
         if msg.room_id != ROOM {
             return;
         }
         let Person { screen, changes, user, .. } = &mut self.people[host - self.machines.len()];
         let (drafts, was_in) = (&mut self.drafting.drafts, screen.due.is_some());
-        let noted = match (msg.kind(), msg.message_id.parse()) {
-            (Kind::Thread, Ok(asked)) => read_page(msg, asked, drafts),
+        let noted = match (msg.type_name(), msg.message_id.parse()) {
+            ("THREAD", Ok(asked)) => read_page(msg, asked, drafts),
             _ => screen.receive(msg, drafts),
         };
         if let Err(why) = noted {
@@ -192,14 +193,14 @@ impl World {
     }
 
     /// Notes the answer to a change, if `msg` is a final one.
-    fn note_answer(&mut self, host: Host, msg: &Message) {
+    fn note_answer(&mut self, host: Host, msg: &Envelope) {
         let now = self.agenda.now();
         let changes = &mut self.person(host).changes;
         let Some(at) = changes.iter().position(|it| it.request.message_id == msg.message_id) else {
             return;
         };
-        let answer = match (msg.message_type, msg.content.parse::<ErrorContent>()) {
-            (MessageType::Ack, _) => Answer::Acked(now),
+        let answer = match (msg.type_name(), msg.content.parse::<Refusal>()) {
+            ("ACK", _) => Answer::Acked(now),
             // A server of a new cluster may never have reached a member. An earlier copy of the request may have been applied.
             (_, Ok(error)) if error.reason.starts_with("this needs version") => Answer::Open,
             (_, Ok(error)) if !error.retryable => Answer::Refused(error.reason),

@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 use crate::sim::agenda::Host;
 use crate::sim::drafts;
 use crate::sim::world::World;
-use roundtable::domain::content::{JoinRoom, Joined, Position};
-use roundtable::domain::{Index, Message, MessageType};
+use roundtable::domain::Index;
+use roundtable::protocol::Envelope;
+use roundtable::protocol::content::{JoinRoom, Joined, Position};
 
 const ID: &str = "resume";
 
@@ -18,15 +19,15 @@ const ID: &str = "resume";
 pub(super) struct Resuming {
     after: Index,
     /// The joins that it replaces, with their positions.
-    joins: Vec<(Message, Index)>,
+    joins: Vec<(Envelope, Index)>,
     /// What else the session has sent since.
-    held: Vec<Message>,
+    held: Vec<Envelope>,
     /// The messages that have arrived.
-    missed: Vec<Message>,
+    missed: Vec<Envelope>,
 }
 
 /// The position from which `join` resumes. The drafts have none: a replay from an earlier position would leave out their changes.
-fn position_of(join: &Message) -> Option<Index> {
+fn position_of(join: &Envelope) -> Option<Index> {
     match join.content.parse::<JoinRoom>().ok()?.after? {
         Position::Sequence(index) if join.room_id != drafts::ROOM => Some(index),
         _ => None,
@@ -35,11 +36,11 @@ fn position_of(join: &Message) -> Option<Index> {
 
 impl World {
     /// The session of `host` was welcomed, and wants to `send` this. Sometimes replaces its joins.
-    pub(super) fn may_resume(&mut self, host: Host, send: &mut Vec<Message>) {
+    pub(super) fn may_resume(&mut self, host: Host, send: &mut Vec<Envelope>) {
         if !self.members.are_active || self.person(host).reads_only || self.members.rng.bool() {
             return;
         }
-        let is_join = |msg: &Message| msg.message_type == MessageType::JoinRoom;
+        let is_join = |msg: &Envelope| msg.type_name() == "JOIN_ROOM";
         let joins =
             send.iter().filter(|it| is_join(it)).map(|it| Some((it.clone(), position_of(it)?)));
         let joins = joins.collect::<Option<Vec<_>>>().unwrap_or_default();
@@ -54,13 +55,13 @@ impl World {
     }
 
     /// Whether the request `msg` waits for the answer to RESUME.
-    pub(super) fn holds_back(&mut self, host: Host, msg: &Message) -> bool {
+    pub(super) fn holds_back(&mut self, host: Host, msg: &Envelope) -> bool {
         let resuming = self.members.resuming.get_mut(&host).filter(|_| !msg.room_id.is_empty());
         resuming.map(|it| it.held.push(msg.clone())).is_some()
     }
 
     /// Handles `msg`, and returns true, if it is a result of RESUME.
-    pub(super) fn receives_for_resume(&mut self, host: Host, conn: u64, msg: &Message) -> bool {
+    pub(super) fn receives_for_resume(&mut self, host: Host, conn: u64, msg: &Envelope) -> bool {
         let Some(resuming) = self.members.resuming.get_mut(&host) else { return false };
         if msg.message_id != ID {
             let is_of_room = !msg.room_id.is_empty();
@@ -84,9 +85,9 @@ impl World {
         self.send_all(host, others.into_iter().map(|it| it.0).chain(held).collect());
         for (join, position) in resumed {
             self.count("room resumed");
-            let is_known = |it: &Message| it.seq.is_some_and(|seq| after < seq && seq <= position);
+            let is_known = |it: &Envelope| it.seq.is_some_and(|seq| after < seq && seq <= position);
             let new = missed.iter().filter(|it| it.room_id == join.room_id && !is_known(it));
-            let ack = Message::new(MessageType::Ack, &msg.sender_id).with_id(&join.message_id);
+            let ack = Envelope::typed("ACK", &msg.sender_id).with_id(&join.message_id);
             let ack = ack.in_room(&join.room_id).with_content(&Joined::default());
             for msg in [&ack].into_iter().chain(new) {
                 self.person_reads(host, conn, &msg.to_frame());

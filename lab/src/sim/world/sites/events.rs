@@ -1,7 +1,7 @@
 //! What the events of a history do to the machines and the network of a simulation.
 
 use fastrand::Rng;
-use roundtable::domain::content::MemberContent;
+use roundtable::protocol::content::MemberContent;
 
 use super::{Simulation, hosts};
 use crate::model::chat::Site;

@@ -9,7 +9,8 @@ use std::sync::Arc;
 
 use crate::sim::agenda::{Host, Micros, SECOND};
 use crate::sim::world::World;
-use roundtable::domain::{Entry, Index};
+use roundtable::domain::Index;
+use roundtable::protocol::Entry;
 use roundtable::server::chat_state::ReplicatedStorage;
 use roundtable::server::replicated_log::LogEngine;
 use roundtable::storage::PackedBytes;

@@ -5,7 +5,8 @@ use super::super::times::Times;
 use super::super::{Details, Following, Item, Key, Read, Seek};
 use super::Room;
 use super::outline::{Outlined, messages_in};
-use crate::domain::{Index, Message};
+use crate::domain::Index;
+use crate::protocol::Message;
 use crate::server::chat_state::marks::writing::keeps_unread;
 use crate::server::packed::{Row, Rows};
 

@@ -3,8 +3,8 @@
 //! The records are in snapshots and in the audit trail, and servers compare both.
 
 use super::Account;
-use crate::domain::content::audit::{Act, Record};
-use crate::domain::content::login::Meaning;
+use crate::protocol::content::audit::{Act, Record};
+use crate::protocol::content::login::Meaning;
 use crate::server::chat_state::{Denial, Effect, People, PeopleEditor};
 
 impl Account {

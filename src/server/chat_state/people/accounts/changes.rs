@@ -2,10 +2,11 @@
 
 use super::ways_in::Audited;
 use super::{Account, AccountEntry, Login};
-use crate::domain::content::audit::{Act, Record};
-use crate::domain::content::{AccessChange, AccountContent, NewLogin, Registration, Role};
 use crate::domain::ids::Name;
-use crate::domain::{Index, Message, TokenId};
+use crate::domain::{Index, TokenId};
+use crate::protocol::Message;
+use crate::protocol::content::audit::{Act, Record};
+use crate::protocol::content::{AccessChange, AccountContent, NewLogin, Registration, Role};
 use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::rooms::old_lists;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_3, V0_4, V0_5};

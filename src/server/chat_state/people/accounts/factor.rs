@@ -5,16 +5,15 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-
 use std::time::Duration;
 
 use super::Login;
-use crate::domain::content::Registration;
-use crate::domain::content::audit::Act;
-use crate::domain::content::login::FactorSecret;
 use crate::domain::{Index, TokenId};
 use crate::network::backoff::Backoff;
+use crate::protocol::content::Registration;
+use crate::protocol::content::audit::Act;
+use crate::protocol::content::login::FactorSecret;
+pub(crate) use crate::protocol::entry::accounts::{Code, Factor, FactorProof, WithFactor};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 use crate::server::chat_state::{Denial, PeopleEditor};
 
@@ -22,46 +21,6 @@ use crate::server::chat_state::{Denial, PeopleEditor};
 const WRONG_MAX: u32 = 5;
 const PAUSE_MAX: Duration = Duration::from_hours(1);
 const PAUSES: Backoff = Backoff::new(Duration::from_secs(30), PAUSE_MAX);
-
-/// See the module.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Factor {
-    pub(crate) secret: FactorSecret,
-    /// The hashes of the unused recovery codes.
-    pub(crate) recovery: BTreeSet<TokenId>,
-    /// The time step of the last code that was used.
-    step: u64,
-    wrong: u32,
-    /// The log time until which only recovery codes count.
-    pub(crate) paused_until_ms: u64,
-}
-
-/// What a server has found a code to be.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Code {
-    Step(u64),
-    Recovery(TokenId),
-    Wrong,
-}
-
-/// What the entry of a login says about the second factor.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct FactorProof {
-    pub(crate) code: Option<Code>,
-    /// Whether `new` replaces the factor. That ends the other logins.
-    pub(crate) replaces: bool,
-    pub(crate) new: Option<Box<Factor>>,
-}
-
-/// The content of a CLIENT_JOIN entry.
-#[derive(Serialize)]
-pub(crate) struct WithFactor {
-    #[serde(flatten)]
-    pub(crate) registration: Registration,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) factor: Option<FactorProof>,
-}
 
 impl Factor {
     /// One whose code of `step` is used.

@@ -4,17 +4,17 @@
 //! password, and the tokens that its owner makes rest between the end of one sign-on and the next. So nothing but a token from an operator
 //! outlasts the removal of a person at the provider.
 
-use serde::{Deserialize, Serialize};
-
 use super::ways_in::{Audited, WayIn};
 use super::{Account, KnownToken, Login};
-use crate::domain::content::audit::{Act, Record};
-use crate::domain::content::login::{Meaning, Passwords};
-use crate::domain::content::{NewToken, Role};
 use crate::domain::ids::Name;
-use crate::domain::provider::{Identity, Subject};
-use crate::domain::refusal_text::sentence;
-use crate::domain::{Index, Message, TokenId};
+use crate::domain::provider::Subject;
+use crate::domain::sentence::sentence;
+use crate::domain::{Index, TokenId};
+use crate::protocol::Message;
+use crate::protocol::content::audit::{Act, Record};
+use crate::protocol::content::login::Passwords;
+use crate::protocol::content::{NewToken, Role};
+pub(crate) use crate::protocol::entry::accounts::{Linked, LoginEntry, SignedOn, Source};
 use crate::server::chat_state::people::People;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_6, V0_8};
 use crate::server::chat_state::{Denial, Effect, PeopleEditor, Tag};
@@ -40,68 +40,6 @@ pub(crate) const USED_CODE: Denial =
 pub(crate) const REMOVED: Denial =
     Denial::SignOn(sentence!("your account was removed; ask an admin for an invitation"));
 const DISABLED: Denial = Denial::SignOn(sentence!("your account is disabled"));
-
-/// What ties an account to the provider.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Linked {
-    pub(crate) subject: Subject,
-    /// Random, and the same for all its JWTs. The HTTP API hashes it into its keys.
-    pub(crate) salt: TokenId,
-    /// The log time at which its last sign-on in a browser ends.
-    pub(super) until_ms: u64,
-}
-
-/// Where a token comes from.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Source {
-    Browser,
-    Jwt,
-    /// The owner has made it for IRC or the terminal.
-    Owner,
-}
-
-/// A sign-on that a server has verified.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct SignedOn {
-    pub(crate) identity: Identity,
-    pub(crate) token: TokenId,
-    pub(crate) source: Source,
-    pub(crate) device: String,
-    /// The account to link, and the token that proves the right to.
-    pub(crate) link: Option<(Name, TokenId)>,
-}
-
-/// A LOGIN entry.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(tag = "kind", rename_all = "snake_case")]
-pub(crate) enum LoginEntry {
-    SignedOn(SignedOn),
-    Token {
-        token: TokenId,
-        device: String,
-    },
-    Require {
-        name: Name,
-        required: bool,
-    },
-    Reset {
-        name: Name,
-    },
-    /// See [`before_0_6`](super::before_0_6).
-    Settle {
-        name: Option<Name>,
-        meaning: Meaning,
-    },
-    /// From a server, for a browser that has followed its account from another site: the token `old` ends, and `new` takes its place.
-    Exchange {
-        name: Name,
-        old: TokenId,
-        new: Option<TokenId>,
-    },
-    /// In place of an operator's request that came after a later change.
-    Outdated,
-}
 
 impl Account {
     /// Whether somebody has chosen a password for it, or has signed on to it.

@@ -2,9 +2,9 @@
 
 use super::Account;
 use super::logins::Linked;
-use crate::domain::content::bots::Delivery;
 use crate::domain::provider::Subject;
 use crate::domain::{Index, Token};
+use crate::protocol::content::bots::Delivery;
 use crate::server::chat_state::Now;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_7, V0_8};
 

@@ -23,7 +23,7 @@
 use super::KnownToken;
 use super::logins::Source;
 use crate::domain::TokenId;
-use crate::domain::content::audit::Act;
+use crate::protocol::content::audit::Act;
 use crate::server::chat_state::PeopleEditor;
 use crate::server::chat_state::upgrade::RulesVersion::V0_6;
 

@@ -1,14 +1,14 @@
-//! The [webhooks](crate::domain::webhook) of accounts.
+//! The [webhooks](crate::protocol::content::webhook) of accounts.
 //!
 //! The account of a webhook is a writer in the room for as long as the webhook exists. So it keeps posting if the room becomes
 //! private or read-only.
 
 use super::Account;
 use crate::domain::TokenId;
-use crate::domain::content::audit::{Act, Record};
-use crate::domain::content::{NewToken, Role};
 use crate::domain::ids::Name;
-use crate::domain::webhook::Webhook;
+use crate::protocol::content::audit::{Act, Record};
+use crate::protocol::content::webhook::Webhook;
+use crate::protocol::content::{NewToken, Role};
 use crate::server::chat_state::people::People;
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::rooms::membership::MemberChange;

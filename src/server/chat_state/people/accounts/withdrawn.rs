@@ -2,8 +2,8 @@
 
 use super::{Account, AccountEntry};
 use crate::domain::Token;
-use crate::domain::content::{AccountContent, NewLogin, NewToken, Role};
 use crate::domain::ids::Name;
+use crate::protocol::content::{AccountContent, NewLogin, NewToken, Role};
 use crate::server::chat_state::People;
 
 impl Account {

@@ -1,8 +1,8 @@
 //! Figure 8: a majority has an entry of an earlier term, and still it is not committed.
 
 use super::*;
-use crate::domain::raft_content::{AppendEntries, RequestVote};
 use crate::network::transport::Outbox;
+use crate::protocol::content::raft::{AppendEntries, RequestVote};
 use crate::server::planted::{Planted, plant};
 use crate::storage::{MemoryLog, Storage};
 use crate::testing::start;
@@ -17,38 +17,36 @@ fn committed_in_c() -> (Index, Index) {
     let voters = [("s1", "d1"), ("s2", "d2"), ("s3", "d3")];
     let voters: BTreeMap<NodeId, String> =
         voters.iter().map(|(id, disk)| (NodeId::from(*id), (*disk).to_string())).collect();
-    let mut first = Message::of(Kind::Members, "")
+    let mut first = Message::of(RecordType::Members, "")
         .with_content(&Configuration { voters, ..Configuration::default() });
     first.seq = Some(1);
     s1.recover(first);
-    let mut old = Message::of(Kind::Chat, "alice");
+    let mut old = Message::of(RecordType::Chat, "alice");
     (old.seq, old.term) = (Some(2), Some(Term { counter: 2, leader: "s1.1-0000".into() }));
     s1.recover(old);
     // s3 led in term 3.
     s1.recover(
-        Message::of(Kind::RequestVote, "s1")
+        Message::of(RecordType::RequestVote, "s1")
             .with_content(&RequestVote::Voted { term: 3, voted_for: None }),
     );
 
     let sync = |s1: &mut RaftNode| {
         s1.settle(&step);
-        s1.on_synced(log.append(&Message::of(Kind::Status, "")));
+        s1.on_synced(log.append(&Message::of(RecordType::Away, "")));
         s1.settle(&step);
     };
     let s2 = NodeId::from("s2");
     s1.campaign(&step);
     for (term, asked, pre_vote) in [(1, 4, true), (4, 4, false)] {
         let answer = RequestVote::Answer { term, asked, vote_granted: true, pre_vote };
-        let msg = Message::of(Kind::RequestVote, "s2").with_content(&answer);
-        s1.handle_message(&s2, &msg, &step).unwrap();
+        s1.handle_message(&s2, PeerMessage::RequestVote(answer), &step).unwrap();
         sync(&mut s1);
     }
     assert!(s1.is_leader(), "{s1:?}");
     let mut committed = [2, 3].map(|match_index| {
         let accepted =
             AppendEntries::Accepted { term: 4, match_index, round: 1, disk: "d2".into() };
-        let msg = Message::of(Kind::AppendEntries, "s2").with_content(&accepted);
-        s1.handle_message(&s2, &msg, &step).unwrap();
+        s1.handle_message(&s2, PeerMessage::AppendEntries(accepted), &step).unwrap();
         s1.settle(&step);
         s1.committed()
     });

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use super::*;
-use crate::domain::raft_content::{AppendEntries, HexBytes, InstallSnapshot, SnapshotHead};
 use crate::network::transport::Outbox;
+use crate::protocol::Envelope;
+use crate::protocol::content::raft::{AppendEntries, HexBytes, InstallSnapshot, SnapshotHead};
 use crate::storage::snapshot::{BYTES_MAX, Contents};
 use crate::storage::{LogEvent, MemoryLog, PackedBytes, Storage};
 use crate::testing::start;
@@ -19,7 +20,7 @@ struct Follower {
     node: RaftNode,
     log: MemoryLog,
     /// The messages sent since the last check.
-    said: Vec<Message>,
+    said: Vec<Envelope>,
     /// All snapshots that it has saved.
     files: Vec<Contents>,
     /// The last record that the disk has synced, if not all.
@@ -70,7 +71,7 @@ impl Follower {
         let step = Step { now, wall_ms: 0, cm: &outbox, log, trace: None };
         act(node, &step);
         node.settle(&step);
-        let appended = log.append(&Message::of(Kind::Status, ""));
+        let appended = log.append(&Message::of(RecordType::Away, ""));
         node.on_synced(self.synced.unwrap_or(appended));
         node.settle(&step);
         self.waiting.extend(log.take_events());
@@ -82,7 +83,7 @@ impl Follower {
                 node.on_log_event(&event);
                 node.settle(&step);
             }
-            let appended = log.append(&Message::of(Kind::Status, ""));
+            let appended = log.append(&Message::of(RecordType::Away, ""));
             node.on_synced(self.synced.unwrap_or(appended));
             node.settle(&step);
         }
@@ -92,9 +93,10 @@ impl Follower {
         self.said.extend(outbox.take_to_nodes().into_iter().map(|(_, msg)| msg));
     }
 
-    fn hear(&mut self, message_type: Kind, content: &impl Serialize) {
-        let msg = Message::of(message_type, "n1").with_content(content);
-        self.step(|node, step| node.handle_message(&"n1".into(), &msg, step).unwrap());
+    fn hear(&mut self, type_name: &'static str, content: &impl Serialize) {
+        let msg =
+            PeerMessage::of_log(&Envelope::typed(type_name, "n1").with_content(content)).unwrap();
+        self.step(|node, step| node.handle_message(&"n1".into(), msg.content, step).unwrap());
     }
 
     /// The leader of `term` sends entries of these terms after `prev`, with the commit index `commit`.
@@ -112,7 +114,8 @@ impl Follower {
         commit: Index,
     ) {
         let entries = (prev.0 + 1..).zip(terms).map(|(seq, counter)| {
-            let mut entry = Message::of(Kind::Chat, "alice").with_id(format!("{seq}@{counter}"));
+            let mut entry =
+                Message::of(RecordType::Chat, "alice").with_id(format!("{seq}@{counter}"));
             entry.seq = Some(seq);
             entry.term = Some(Term { counter: *counter, leader: leader(*counter) });
             Entry::from(entry)
@@ -129,7 +132,7 @@ impl Follower {
             holders: 3,
             leader_synced: 0,
         };
-        self.hear(Kind::AppendEntries, &request);
+        self.hear("APPEND_ENTRIES", &request);
     }
 
     /// The leader of `term` sends a piece of a snapshot.
@@ -142,8 +145,8 @@ impl Follower {
             offset: offset as u64,
             data: HexBytes(data.to_vec()),
         };
-        self.hear(Kind::InstallSnapshot, &request);
-        let mut answers = self.said.iter().filter(|m| m.kind() == Kind::InstallSnapshot);
+        self.hear("INSTALL_SNAPSHOT", &request);
+        let mut answers = self.said.iter().filter(|m| m.type_name() == "INSTALL_SNAPSHOT");
         match answers.next_back().unwrap().content.parse().unwrap() {
             InstallSnapshot::Answer { offset, .. } => offset,
             other => panic!("{other:?}"),
@@ -224,8 +227,7 @@ fn what_a_start_finds_behind_the_snapshot_is_packed_and_applied_in_parts() {
     let text = "x".repeat(1024);
     let records: Vec<Message> = (1..=ENTRIES)
         .map(|seq| {
-            let mut entry = Message::of(Kind::Chat, "alice").with_id(format!("{seq}"));
-            entry.content = text.as_str().into();
+            let mut entry = Message::chat("alice", text.as_str()).with_id(format!("{seq}"));
             entry.seq = Some(seq);
             entry.term = Some(Term { counter: 1, leader: leader(1) });
             entry

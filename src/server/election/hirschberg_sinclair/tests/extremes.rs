@@ -21,14 +21,14 @@ fn malformed_contents_are_ignored() {
         let bad = good.replacen(old, new, 1);
         assert_ne!(bad, good, "{old} is in a probe");
         let mut n2 = node("n2");
-        let bad = Message::deserialize(&bad).unwrap();
-        assert!(ElectionModule::parse_message(&bad).is_none(), "{new}");
+        let bad = Envelope::deserialize(&bad).unwrap();
+        assert!(parsed(&bad).is_none(), "{new}");
         assert_eq!(hand(&mut n2, &bad), [], "{new}");
         assert_eq!((n2.counter(), n2.state()), (0, ServerState::Looking), "{new}");
     }
     let of_another = ElectionContent::Announcement { id: "n2".into(), term: term(1, "n3") };
-    assert!(ElectionModule::parse_message(&from("n2", &of_another)).is_none());
-    assert_eq!(hand(&mut node("n2"), &Message::of(Kind::Election, "n9")), []);
+    assert!(parsed(&from("n2", &of_another)).is_none());
+    assert_eq!(hand(&mut node("n2"), &Envelope::typed("ELECTION", "n9")), []);
 }
 
 #[test]

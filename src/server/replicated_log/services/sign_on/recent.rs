@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use crate::domain::TokenId;
-use crate::domain::content::login::{RefusedSignOn, SignOn};
 use crate::domain::provider::{Identity, Rejection};
+use crate::protocol::content::login::{RefusedSignOn, SignOn};
 
 /// The most refusals of browsers, and of JWTs. They count apart, because a program may try all the time.
 const REFUSALS_MAX: usize = 10;

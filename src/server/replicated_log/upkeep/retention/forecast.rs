@@ -3,7 +3,7 @@
 use super::Policy;
 use crate::domain::Index;
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::content::import::Ages;
+use crate::protocol::content::import::Ages;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::{End, MessageStore, Read, WhichRooms};
 use crate::server::settings::Retain;

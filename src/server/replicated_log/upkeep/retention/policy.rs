@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::domain::Index;
-use crate::domain::content::settings::Values;
+use crate::protocol::content::settings::Values;
 use crate::server::chat_state::retention::{Retention, Retentions};
 use crate::server::chat_state::store::{End, MessageStore, Read};
 use crate::server::core::Core;

@@ -3,6 +3,7 @@
 use super::super::*;
 use crate::domain::Incarnation;
 use crate::network::transport::Outbox;
+use crate::protocol::Envelope;
 
 fn ids(names: &[&str]) -> BTreeSet<NodeId> {
     names.iter().copied().map(NodeId::from).collect()
@@ -70,7 +71,7 @@ fn converges(seed: u64) {
     let mut rng = fastrand::Rng::with_seed(seed);
     let names = ["n1", "n2", "n3", "n4"];
     let mut servers: Vec<Server> = names.iter().map(|id| Server::new(id, &names)).collect();
-    let mut links: BTreeMap<(usize, usize), Vec<Message>> = BTreeMap::new();
+    let mut links: BTreeMap<(usize, usize), Vec<Envelope>> = BTreeMap::new();
     let mut leader = 0;
     let mut given: BTreeSet<String> = BTreeSet::new();
     servers[0].lead(term(1, "n1"));
@@ -133,7 +134,7 @@ fn converges(seed: u64) {
 /// message in eight is lost.
 fn deliver(
     servers: &mut [Server],
-    links: &mut BTreeMap<(usize, usize), Vec<Message>>,
+    links: &mut BTreeMap<(usize, usize), Vec<Envelope>>,
     rng: &mut fastrand::Rng,
     all: bool,
 ) {
@@ -151,7 +152,9 @@ fn deliver(
         links.retain(|_, queue| !queue.is_empty());
         let Some(link) = rng.choice(links.keys().copied().collect::<Vec<_>>()) else { return };
         let msg = links.get_mut(&link).unwrap().remove(0);
-        servers[link.1].step(|store, view, cm| store.handle_message(&msg, view, cm));
+        servers[link.1].step(|store, view, cm| {
+            store.handle_message(&PeerMessage::of_ring(&msg).unwrap(), view, cm)
+        });
         if !all && rng.u32(..3) == 0 {
             return;
         }

@@ -7,9 +7,10 @@ use crate::server::chat_state::store::MessageStore;
 
 impl Chat {
     /// The reason, if the operator's request is refused.
-    fn order(&mut self, kind: Kind, content: &Value) -> Option<String> {
+    fn order(&mut self, kind: &'static str, content: &Value) -> Option<String> {
         let operator = self.cluster.connect("n1");
-        self.cluster.say(&operator, Message::of(kind, "").with_id("order").with_content(content));
+        self.cluster
+            .say(&operator, Envelope::typed(kind, "").with_id("order").with_content(content));
         self.cluster.advance(1500);
         let answer = json!(self.cluster.take(&operator).last().unwrap());
         self.cluster.hang_up(&operator);
@@ -17,7 +18,7 @@ impl Chat {
     }
 
     fn set(&mut self, name: &str, value: &str) -> Option<String> {
-        self.order(Kind::Settings, &json!({"values": {name: value}}))
+        self.order("SETTINGS", &json!({"values": {name: value}}))
     }
 
     fn say_in(&mut self, room_id: &str, text: &str) {

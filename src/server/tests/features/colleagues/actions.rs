@@ -4,15 +4,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::*;
-use crate::domain::content::{FileSynced, SearchPage};
-use crate::domain::message::kind::{Forwarded, Handling};
 use crate::domain::{Token, TokenId};
+use crate::protocol::content::{FileSynced, SearchPage};
 use crate::server::chat_state::push::PushKey;
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::services::files::report_synced;
 
 /// These need another chat, a new machine or a certificate authority. `RULES_0_9` occurs once, and is meant for all.
-const NOT_PLAYED: [Kind; 4] = [Kind::Site, Kind::Enrol, Kind::Certificate, Kind::Rules0_9];
+const NOT_PLAYED: [&str; 4] = ["SITE", "ENROL", "CERTIFICATE", "RULES_0_9"];
 
 /// The sender, the type, the room and the content of each action. A `*` marks an action that is meant for all, or that looks through all
 /// people, rooms or records by its nature: a search, a directory, an erasure.
@@ -115,7 +114,7 @@ pub(super) struct Action {
     pub(super) line: &'static str,
     pub(super) concerns_all: bool,
     sender: &'static str,
-    pub(super) kind: Kind,
+    pub(super) kind: &'static str,
     room: &'static str,
     content: &'static str,
 }
@@ -123,7 +122,7 @@ pub(super) struct Action {
 pub(super) fn actions() -> impl Iterator<Item = Action> {
     ROUND.trim().lines().map(|line| {
         let words: Vec<_> = line.trim_start_matches('*').splitn(4, ' ').collect();
-        let (kind, room) = (words[1].parse().unwrap(), words[2].trim_matches('-'));
+        let (kind, room) = (words[1], words[2].trim_matches('-'));
         let concerns_all = line.starts_with('*');
         Action { line, concerns_all, sender: words[0], kind, room, content: words[3] }
     })
@@ -222,10 +221,10 @@ impl Round {
             });
             return team.cluster.run();
         }
-        if action.kind == Kind::ClientJoin || action.sender == "operator" {
+        if action.kind == "CLIENT_JOIN" || action.sender == "operator" {
             self.clients.insert(action.sender, team.cluster.connect("n2"));
         }
-        if action.kind == Kind::ClientJoin {
+        if action.kind == "CLIENT_JOIN" {
             let password = std::mem::replace(&mut content, page_greeting())["password"].take();
             content["password"] = password;
         }
@@ -237,13 +236,13 @@ impl Round {
             _ => "",
         };
         team.last_id += 1;
-        let is_first = action.kind == Kind::Chat && self.index.is_none();
+        let is_first = action.kind == "CHAT" && self.index.is_none();
         let id = if is_first { self.fill_in("first$n") } else { format!("r{}", team.last_id) };
-        let request = json!({"type": action.kind.as_str(), "message_id": id, "sender_id": self.fill_in(name),
+        let request = json!({"type": action.kind, "message_id": id, "sender_id": self.fill_in(name),
             "room_id": self.fill_in(action.room), "content": content});
-        let request = Message::deserialize(&request.to_string()).unwrap();
+        let request = Envelope::deserialize(&request.to_string()).unwrap();
         team.cluster.say(&self.clients[action.sender], request);
-        if action.kind == Kind::Search {
+        if action.kind == "SEARCH" {
             finish_search(team);
         }
     }
@@ -253,7 +252,7 @@ impl Round {
         let frames = self.clients.get(action.sender).map(|client| team.take(client));
         for frame in frames.iter().flatten() {
             assert_ne!(frame["type"], "ERROR", "{}: {frame}", action.line);
-            if frame["type"] == "CHAT" && action.kind == Kind::Chat {
+            if frame["type"] == "CHAT" && action.kind == "CHAT" {
                 self.index = self.index.or(frame["seq"].as_u64());
             } else if frame["type"] == "UPLOAD" {
                 self.file = frame["content"]["file"].as_u64().unwrap();
@@ -279,11 +278,10 @@ fn finish_search(team: &mut Team) {
 
 #[test]
 fn each_type_of_request_and_entry_has_an_action() {
-    let played: Vec<Kind> = actions().map(|action| action.kind).collect();
-    for kind in Kind::ALL {
-        let rules = kind.rules();
-        if rules.request != Handling::Never || rules.forwarded != Forwarded::Never {
-            assert_ne!(played.contains(kind), NOT_PLAYED.contains(kind), "{kind}");
+    let played: Vec<_> = actions().map(|action| action.kind).collect();
+    for kind in message_types::all() {
+        if message_types::is_request(kind) || message_types::is_forwarded(kind) {
+            assert_ne!(played.contains(&kind), NOT_PLAYED.contains(&kind), "{kind}");
         }
     }
 }

@@ -85,7 +85,7 @@ fn people_outside_a_room_do_not_slow_down_its_invitations() {
         team.cluster.client("n2", &format!("guest{number}"));
     }
     for number in 0..100 {
-        let invite = Message::of(Kind::Invite, "").with_id(format!("i{number}")).in_room("board");
+        let invite = Envelope::typed("INVITE", "").with_id(format!("i{number}")).in_room("board");
         let content = json!({"user": "bob", "remove": number % 2 == 1});
         team.cluster.say(&alice, invite.with_content(&content));
     }

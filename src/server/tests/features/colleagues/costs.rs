@@ -70,7 +70,7 @@ impl Team {
         for (person, name) in people.zip(&names) {
             let (page, mut join) = (self.cluster.connect(IDS[person % 3]), page_greeting());
             join["password"] = "sesame".into();
-            self.cluster.say(&page, Message::of(Kind::ClientJoin, name).with_content(&join));
+            self.cluster.say(&page, Envelope::typed("CLIENT_JOIN", name).with_content(&join));
             let keys = push_keys();
             let push = format!(
                 r#"{{"kind":"subscribe","endpoint":"https://push.example/{name}",{keys}}}"#
@@ -111,20 +111,16 @@ impl Team {
         }
         self.cluster.advance(1000);
         self.cluster.hang_up(&operator);
-        let refusals = self.cluster.take_all().filter(|frame| frame.kind() == Kind::Error);
+        let refusals = self.cluster.take_all().filter(|frame| frame.type_name() == "ERROR");
         let reasons: BTreeSet<String> = refusals.map(|frame| frame.serialize()).collect();
         assert!(reasons.is_empty(), "{reasons:#?}");
     }
 
     /// Does not wait for the answer.
-    fn request(&mut self, client: &End, kind: &str, room: &str, content: &Value) {
+    fn request(&mut self, client: &End, kind: &'static str, room: &str, content: &Value) {
         self.last_id += 1;
-        let request = Message::of(kind.parse().unwrap(), "").with_id(format!("r{}", self.last_id));
-        let mut request = request.in_room(room).with_content(content);
-        if let Some(text) = content.as_str() {
-            request.content = text.into();
-        }
-        self.cluster.say(client, request);
+        let request = Envelope::typed(kind, "").with_id(format!("r{}", self.last_id));
+        self.cluster.say(client, request.in_room(room).with_content(content));
     }
 
     /// The time of all steps in the next [`LATER_MS`].

@@ -1,7 +1,7 @@
 //! Requests that could hit the wrong target, and the erasure of removed accounts.
 
 use super::*;
-use crate::domain::content::AccountContent;
+use crate::protocol::content::AccountContent;
 use crate::server::chat_state::export::Exporter;
 use crate::server::chat_state::store::MessageStore;
 

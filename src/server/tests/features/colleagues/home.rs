@@ -42,7 +42,8 @@ fn each_command_refuses_a_user_without_the_right() {
     let [alice, bob, _] = team.users.clone();
     let guest = team.cluster.member("n1", "eve", "lobby");
     let index = team.say(&alice, "lobby", "hello");
-    let all = json!({"index": index, "mark": "saved", "status": "x"});
+    let all =
+        json!({"index": index, "mark": "saved", "status": "x", "kind": "name", "name": "Ours"});
     for (kind, room) in
         [("PIN", "lobby"), ("MARK", "lobby"), ("MARKED", ""), ("PROFILE", ""), ("TEAM", "")]
     {

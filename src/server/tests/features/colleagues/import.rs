@@ -99,7 +99,7 @@ fn only_an_operator_imports_and_nobody_gets_the_history_of_a_namesake() {
     assert_eq!(team.import(json!([talk("bob+dana")])), "ACK");
 
     let name = "bob".parse().unwrap();
-    team.cluster.manage("n1", &crate::domain::content::AccountContent::Remove { name });
+    team.cluster.manage("n1", &crate::protocol::content::AccountContent::Remove { name });
     team.cluster.account("n1", "bob", "another person");
     let secret =
         json!({"post": {"room": "1", "key": [OLD_MS, 0, 0], "by": "dana", "text": "secret"}});

@@ -100,8 +100,8 @@ fn the_first_mention_of_a_new_cluster_reaches_the_inbox() {
     let mut cluster = open();
     cluster.account("n1", "mika", "sesame");
     let writer = cluster.member("n1", "writer", "lobby");
-    let chat = Message::of(Kind::Chat, "").with_id("c").in_room("lobby");
-    cluster.say(&writer, Message { content: "@mika welcome".into(), ..chat });
+    let chat = Envelope::typed("CHAT", "").with_id("c").in_room("lobby");
+    cluster.say(&writer, chat.with_content("@mika welcome"));
     cluster.advance(300);
     assert_eq!(cluster.node("n1").log_engine().unwrap().storage.marks.inbox("mika").len(), 1);
 }

@@ -8,7 +8,7 @@ impl Team {
         let user = self.cluster.connect(server);
         let join = json!({"secret": Secret::named(name), "accepts": ["PRESENCE"]});
         self.cluster
-            .say(&user, Message::of(Kind::ClientJoin, name).with_id("hello").with_content(&join));
+            .say(&user, Envelope::typed("CLIENT_JOIN", name).with_id("hello").with_content(&join));
         self.cluster.advance(300);
         assert_eq!(got(&mut self.cluster, &user), ["ACK"]);
         user
@@ -21,7 +21,7 @@ impl Team {
     /// Lets `seconds` pass, while the `users` answer heartbeats. Returns the other messages to the first one.
     fn listen(&mut self, users: &[&End], seconds: u64) -> Vec<Value> {
         for _ in 0..seconds {
-            users.iter().for_each(|it| self.cluster.say(it, Message::of(Kind::Heartbeat, "")));
+            users.iter().for_each(|it| self.cluster.say(it, Envelope::typed("HEARTBEAT", "")));
             self.cluster.advance(1000);
         }
         self.take(users[0]).into_iter().filter(|it| it["type"] != "HEARTBEAT").collect()

@@ -15,7 +15,7 @@ fn a_server_that_lacks_a_new_title_makes_no_twin() {
         let [alice, _, carol] = team.users.clone();
         team.done(&carol, "ROOM", "", json!({"title": "money", "private": true}));
         team.cluster.stall("n3", "n1", true);
-        let rename = Message::of(Kind::Room, "").with_id("rename").in_room("money");
+        let rename = Envelope::typed("ROOM", "").with_id("rename").in_room("money");
         team.cluster.say(&carol, rename.with_content(&json!({"title": "Payroll"})));
         team.cluster.advance(20);
         let early = team.send_as(&alice, "twin", (kind, room, content));

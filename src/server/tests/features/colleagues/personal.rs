@@ -1,7 +1,7 @@
 //! The sections of a sidebar, and the end of a status. `tests/operation/test_personal.py` has backups, archives and the logo.
 
 use super::*;
-use crate::domain::content::personal::{SECTIONS_MAX, STATUS_MS_MAX};
+use crate::protocol::content::personal::{SECTIONS_MAX, STATUS_MS_MAX};
 
 const HOUR_MS: u64 = 3_600_000;
 const YEAR_MS: u64 = 365 * 24 * HOUR_MS;

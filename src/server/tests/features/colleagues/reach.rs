@@ -85,8 +85,7 @@ fn a_mark_stays_in_the_text_only_where_it_decides() {
 #[test]
 fn the_text_for_a_push_or_a_mail_has_no_mark() {
     use crate::server::chat_state::{Overview, ReplicatedStorage};
-    let chat =
-        Message { content: "@bob\u{2005}Ross called".into(), ..Message::of(Kind::Chat, "alice") };
+    let chat = crate::protocol::Message::chat("alice", "@bob\u{2005}Ross called");
     let notification = Overview(&ReplicatedStorage::default()).notification(&chat, 1, true);
     assert_eq!(notification.text, "@bob Ross called");
 }

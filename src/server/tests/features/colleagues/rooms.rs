@@ -1,7 +1,7 @@
 //! The rooms and the inbox of an account, private rooms, and groups.
 
 use super::*;
-use crate::domain::content::{ListedRoom, RoomList};
+use crate::protocol::content::{ListedRoom, RoomList};
 use crate::server::chat_state::Overview;
 
 impl Team {
@@ -143,7 +143,7 @@ fn only_its_moderator_lets_others_into_a_private_room_and_they_are_told() {
     let guest = team.cluster.member("n1", "eve", "lobby");
     for kind in ["CREATE", "INVITE", "FOLLOW", "READ_THREAD", "ROOMS", "INBOX"] {
         assert_eq!(
-            team.refused(&guest, kind, "lobby", json!({"user": "bob"})),
+            team.refused(&guest, kind, "lobby", json!({"user": "bob", "index": 1, "up_to": 1})),
             "NOT_ALLOWED",
             "{kind}"
         );

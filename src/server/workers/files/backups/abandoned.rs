@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::super::FileService;
 use super::super::orders::now_ms;
-use crate::domain::content::ancestry::copies::CopyRank;
+use crate::protocol::content::ancestry::copies::CopyRank;
 use crate::storage::objects::generations::Generation;
 use crate::storage::objects::generations::survey::Survey;
 

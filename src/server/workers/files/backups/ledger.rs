@@ -6,7 +6,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::content::ancestry::LogEnd;
+use crate::protocol::content::ancestry::LogEnd;
 use crate::storage::files;
 
 const FILE: &str = "backups.json";

@@ -6,9 +6,10 @@ use std::{fs, io};
 
 use super::super::{APPLY_WAIT, FileService, LOOK_EVERY, LogEngine};
 use super::abandoned::Abandoned;
-use crate::domain::content::ancestry::copies::CopyRank;
-use crate::domain::content::settings::is_secret;
-use crate::domain::{Index, Kind, Message};
+use crate::domain::Index;
+use crate::protocol::Message;
+use crate::protocol::content::ancestry::copies::CopyRank;
+use crate::protocol::content::settings::is_secret;
 use crate::server::chat_state::upgrade::{NEWEST, OLDEST_SERVED};
 use crate::server::replicated_log::offline::Restorable;
 use crate::server::replicated_log::settings::backups_kept_by_others;
@@ -49,7 +50,7 @@ impl FileService<'_> {
 
     /// Whether this server soon has all that is committed now. One that returns after days must not pass old data off as new.
     pub(super) fn catches_up(&self) -> bool {
-        let (question, deadline) = (Message::of(Kind::Status, ""), Instant::now() + APPLY_WAIT);
+        let (question, deadline) = (Message::new("", ()), Instant::now() + APPLY_WAIT);
         while Instant::now() < deadline && self.in_use.wait(LOOK_EVERY) {
             let is_current = self
                 .shell

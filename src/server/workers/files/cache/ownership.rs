@@ -7,7 +7,7 @@ use std::io;
 
 use super::Cache;
 use crate::domain::ClusterId;
-use crate::domain::content::operation::Ownership;
+use crate::protocol::content::operation::Ownership;
 use crate::storage::objects::{has_files, owner};
 
 impl Cache {

@@ -5,12 +5,12 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use super::claims::{GOOGLE, Purpose, texts};
 use super::quoted;
-use crate::domain::content::Profile;
 use crate::domain::ids::Name;
 use crate::domain::input::name::has_uncertain_reading;
 use crate::domain::provider::{Identity, ProviderSettings, Rejection, Subject, is_same_group};
-use crate::domain::refusal_text::text;
+use crate::domain::sentence::text;
 use crate::domain::visible::visible;
+use crate::protocol::content::Profile;
 
 const SUBJECT_BYTES_MAX: usize = 255;
 /// The most groups or claims that a refusal lists.

@@ -30,7 +30,7 @@ fn a_leader_without_what_was_committed_here_ends_this_server() {
 #[test]
 fn the_log_of_another_server_is_given_up() {
     let mut records = filled(10).log.kept();
-    let is_vote = |record: &&mut Message| record.kind() == Kind::RequestVote;
+    let is_vote = |record: &&mut Message| record.record_type() == RecordType::RequestVote;
     records.iter_mut().find(is_vote).unwrap().sender_id = "n3".into();
     let lost = Follower::recover(None, &records).err().unwrap();
     assert!(lost.contains("n3"), "{lost}");

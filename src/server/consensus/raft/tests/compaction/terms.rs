@@ -20,7 +20,7 @@ fn a_log_that_ends_in_a_later_term_than_the_vote_raises_the_term() {
     let mut follower = Follower::new();
     follower.append(3, (0, 0), &[3], 0);
     let mut records = follower.log.records();
-    records.retain(|record| record.kind() != Kind::RequestVote);
+    records.retain(|record| record.record_type() != RecordType::RequestVote);
     let changed = Follower::recover(None, &records).unwrap().node;
     assert_eq!((changed.current_term, changed.voted_for), (3, Some("n2".into())));
 }

@@ -7,8 +7,8 @@ use std::time::Duration;
 use super::checker::Checker;
 use super::machine::{Machine, SEGMENT_RECORDS, State};
 use super::*;
-use crate::domain::Frame;
 use crate::network::transport::Outbox;
+use crate::protocol::{Envelope, Frame, PeerMessage};
 use crate::testing::start;
 use crate::testkit::disk::Disk;
 use crate::testkit::links::Cuts;
@@ -329,9 +329,11 @@ impl World {
             return Ok(());
         }
         let sender = self.machines[from].id.clone();
-        let msg = Message::decode(frame).map_err(|error| error.to_string())?;
+        let msg = Envelope::decode(frame).map_err(|error| error.to_string())?;
+        let msg =
+            PeerMessage::of_log(&msg).map_err(|error| format!("refused: {sender} sent {error}"))?;
         let mut refused = Ok(());
-        self.step(to, |node, step| refused = node.handle_message(&sender, &msg, step))?;
+        self.step(to, |node, step| refused = node.handle_message(&sender, msg.content, step))?;
         refused.map_err(|error| format!("refused: {sender} sent {error}"))
     }
 
@@ -398,7 +400,7 @@ impl World {
         Ok(())
     }
 
-    fn send(&mut self, from: usize, to: &NodeId, msg: &Message) {
+    fn send(&mut self, from: usize, to: &NodeId, msg: &Envelope) {
         let Some(to) = self.machines.iter().position(|machine| machine.id == *to) else { return };
         if self.cuts.is_cut(&from, &to) {
             return;

@@ -82,7 +82,8 @@ impl World {
         }
         for host in 0..self.machines.len() {
             let size = self.rng.usize(0..300);
-            let mut chat = Message::of(Kind::Chat, "alice").with_id(format!("m{token}.{host}"));
+            let mut chat =
+                Message::of(RecordType::Chat, "alice").with_id(format!("m{token}.{host}"));
             chat.content = "x".repeat(size).as_str().into();
             // A sleeping machine takes no requests.
             if self.machines[host].asleep_until <= self.now {
