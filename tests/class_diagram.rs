@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use indexmap::IndexMap;
 use roundtable::client::ChatClient;
-use roundtable::domain::{Incarnation, NodeId, VectorClock};
+use roundtable::domain::{Incarnation, NodeId, RoomId, UserId, VectorClock};
 use roundtable::network::{
     ConnId, ConnectionManager, Received, TCPConnection, Transport, UDPHandler,
 };
@@ -102,7 +102,8 @@ fn the_page_tells_where_each_relation_is() {
 
 #[test]
 fn the_domain_has_the_diagrams_fields_and_methods() {
-    let _: fn(Message) -> [String; 3] = |msg| [msg.message_id, msg.sender_id, msg.room_id];
+    let _: fn(Message) -> (String, UserId, RoomId) =
+        |msg| (msg.message_id, msg.sender_id, msg.room_id);
     let _: fn(Message) -> Content = |msg| msg.content;
     let _: fn(&Message) -> String = Message::serialize;
     let _: fn(&str) -> Result<Envelope, _> = Envelope::deserialize;
@@ -129,7 +130,7 @@ fn the_domain_has_the_diagrams_fields_and_methods() {
     let _: fn(&VectorClock, &VectorClock) -> Option<std::cmp::Ordering> = VectorClock::compare;
     let _: fn(&VectorClock, &VectorClock, &Incarnation) -> bool = VectorClock::is_causally_ready;
 
-    let _: fn(Room) -> (String, Vec<String>) = |room| (room.room_id, room.client_ids);
+    let _: fn(Room) -> (RoomId, Vec<String>) = |room| (room.room_id, room.client_ids);
     let _: fn(Room) -> roundtable::server::core::room::History = |room| room.message_history;
     let _: fn(Room) -> HoldBackQueue = |room| room.hold_back_queue;
     let _: fn(Room) -> Option<NodeId> = |room| room.host;
@@ -178,7 +179,7 @@ fn the_server_node_has_the_diagrams_fields_and_methods() {
         |node| [node.core.left_neighbor, node.core.right_neighbor];
     let _: fn(&ServerNode) -> usize = ServerNode::number_of_rooms;
     let _: fn(ServerNode) -> BTreeMap<NodeId, ServerInfo> = |node| node.core.servers;
-    let _: fn(ServerNode) -> IndexMap<String, Room> = |node| node.core.managed_rooms;
+    let _: fn(ServerNode) -> IndexMap<RoomId, Room> = |node| node.core.managed_rooms;
 
     let _: fn(ServerNode, _) -> Result<RunningServer, _> = ServerNode::start;
     let _: fn(&mut Core, &Step<'_>) = Core::start_failure_detection;
@@ -224,10 +225,10 @@ fn the_parts_of_the_server_have_the_diagrams_fields_and_methods() {
         FailureDetector::on_failure_detected;
     let _: fn(&mut FailureDetector, _) -> Vec<DetectorEvent> = FailureDetector::check_timeouts;
 
-    let _: fn(&MetadataStore) -> &BTreeMap<String, NodeId> = MetadataStore::room_locations;
-    let _: fn(&mut MetadataStore, &Message<PeerMessage>, _, &dyn Transport) -> Vec<String> =
+    let _: fn(&MetadataStore) -> &BTreeMap<RoomId, NodeId> = MetadataStore::room_locations;
+    let _: fn(&mut MetadataStore, &Message<PeerMessage>, _, &dyn Transport) -> Vec<RoomId> =
         MetadataStore::handle_message;
-    let _: fn(&mut MetadataStore, &str, &NodeId, &dyn Transport) -> Vec<String> =
+    let _: fn(&mut MetadataStore, &str, &NodeId, &dyn Transport) -> Vec<RoomId> =
         MetadataStore::update_metadata;
     let _: fn(&MetadataStore, &NodeId, &dyn HeldRooms, &dyn Transport) =
         MetadataStore::sync_with_leader;

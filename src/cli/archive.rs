@@ -19,8 +19,7 @@ use self::paths::path_of;
 use super::Outcome;
 use super::output::say;
 use super::restore::ExportOptions;
-use crate::domain::Index;
-use crate::domain::ids::partners;
+use crate::domain::{Index, RoomId, UserId};
 use crate::error::StartError;
 use crate::protocol::content::archive::{
     ArchivedFile, ArchivedMessage, ArchivedQuote, EMOJI, FORMAT, MANIFEST, MESSAGES, Manifest,
@@ -81,10 +80,10 @@ pub(super) fn run(
 /// The one of `rooms` that `typed` means. An archive is handed out, so a name that fits two rooms is refused.
 fn find_room(
     state: &ReplicatedStorage,
-    rooms: &BTreeSet<String>,
+    rooms: &BTreeSet<RoomId>,
     typed: &str,
-) -> Result<String, StartError> {
-    let described = |id: &String| format!("{id} with the title {:?}", state.rooms.about(id).title);
+) -> Result<RoomId, StartError> {
+    let described = |id: &RoomId| format!("{id} with the title {:?}", state.rooms.about(id).title);
     Err(StartError::Other(
         match &state.rooms.named(typed, Prefer::Neither, |id| rooms.contains(id))[..] {
             [id] => return Ok(id.clone()),
@@ -100,7 +99,7 @@ fn find_room(
 /// What an archive has.
 struct Contents<'a> {
     archivist: Archivist<'a>,
-    rooms: BTreeSet<String>,
+    rooms: BTreeSet<RoomId>,
     /// The numbers of the files that cannot be read.
     lost: BTreeSet<Index>,
     /// The path of each of the team's emoji.
@@ -112,15 +111,15 @@ impl Contents<'_> {
     fn write(
         &mut self,
         file: &File,
-        mut people: BTreeSet<String>,
+        mut people: BTreeSet<UserId>,
         open: Open,
         args: &ExportOptions,
     ) -> io::Result<Manifest> {
         let (mut zip, archivist, mut messages) =
             (ZipWriter::new(BufWriter::new(file)), self.archivist, 0);
         self.copy_files(&mut zip, open)?;
-        let mut rooms: BTreeSet<String> =
-            self.rooms.iter().filter(|it| partners(it).is_none()).cloned().collect();
+        let mut rooms: BTreeSet<RoomId> =
+            self.rooms.iter().filter(|it| it.partners().is_none()).cloned().collect();
         // An archive of some rooms gets only the emoji that they use.
         let mut unused: BTreeSet<&str> =
             archivist.0.files.emoji().filter(|_| !args.all).map(|it| &**it.0).collect();
@@ -134,10 +133,9 @@ impl Contents<'_> {
                     messages += 1;
                     let texts = message.reactions.iter().map(|it| &it.emoji).chain([&message.text]);
                     texts.flat_map(|it| it.split(':')).for_each(|name| _ = unused.remove(name));
-                    rooms.insert(message.room);
-                    people.extend(
-                        message.reactions.into_iter().flat_map(|it| it.by).chain([message.by]),
-                    );
+                    rooms.insert(message.room.into());
+                    people.extend(message.reactions.into_iter().flat_map(|it| it.by));
+                    people.insert(message.by.into());
                     Ok(())
                 })
             })
@@ -214,8 +212,8 @@ impl Contents<'_> {
 
     fn copy_files(&mut self, zip: &mut Zip, open: Open) -> io::Result<()> {
         let state = self.archivist.0;
-        let with_files: BTreeSet<String> =
-            state.files.needed_files().into_values().flatten().map(|it| it.0).collect();
+        let with_files: BTreeSet<RoomId> =
+            state.files.needed_files().into_values().flatten().map(|it| it.0.into()).collect();
         let mut copy = |file: &ArchivedFile| {
             let id = state.files.file(file.number).and_then(|it| Some((file.number, it.hash?)));
             let Some(mut bytes) = id.map_or(Ok(None), open)? else {
@@ -248,7 +246,7 @@ impl Contents<'_> {
     /// `message` with the paths of its files. Its quotation names no room outside the archive.
     fn completed(&self, mut message: ArchivedMessage) -> ArchivedMessage {
         if let Some(quote) = &mut message.references.quotes
-            && !self.rooms.contains(&quote.room_id())
+            && !self.rooms.contains(&*quote.room_id())
         {
             *quote = ArchivedQuote::default();
         }

@@ -9,6 +9,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::markdown::{CODE, with_codes};
 use crate::client::{Change, ClientEvent, Delivery};
+use crate::domain::UserId;
 use crate::domain::formatting::{
     BOLD, Colour, Format, ITALIC, STRUCK_OUT, UNDERLINE, pieces, unformatted, without_ansi,
 };
@@ -203,9 +204,9 @@ pub(crate) fn event_line(event: &ClientEvent) -> Option<String> {
             format!("nobody is in {room}")
         }
         ClientEvent::Members { room, names, notes, more } => {
-            let with_note = |name: &String| match notes.get(name) {
+            let with_note = |name: &UserId| match notes.get(name) {
                 Some(note) => format!("{name} ({note})"),
-                None => name.clone(),
+                None => name.into(),
             };
             let names: Vec<String> = names.iter().map(with_note).collect();
             let more = if *more > 0 { format!(" and {more} more") } else { String::new() };
@@ -386,8 +387,8 @@ mod tests {
         let rooms = vec!["a".to_string(), "b".to_string()];
         let members = |names: &[&str]| ClientEvent::Members {
             room: "a".into(),
-            names: names.iter().map(ToString::to_string).collect(),
-            notes: [("eve".to_string(), "away: lunch".to_string())].into(),
+            names: names.iter().map(|name| UserId::from(*name)).collect(),
+            notes: [("eve".into(), "away: lunch".to_string())].into(),
             more: 0,
         };
         let table = [

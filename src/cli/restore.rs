@@ -276,7 +276,7 @@ pub(super) fn restore_log(
     for vote in
         stored.records.iter_mut().filter(|record| record.record_type() == RecordType::RequestVote)
     {
-        vote.sender_id = node_id.to_string();
+        vote.sender_id = node_id.as_str().into();
     }
     let verified = stored.write(&args.to, key)?;
     if let Some(cluster) = verified.cluster_id {

@@ -12,7 +12,7 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM, SIGXFSZ};
 use super::on_signal;
 use crate::config::outside::Started;
 use crate::config::{ServerSettings, is_loopback, listed};
-use crate::domain::Address;
+use crate::domain::{Address, RoomId};
 use crate::error::StartError;
 use crate::network::budget::Budget;
 use crate::network::connection_manager::split_address;
@@ -186,7 +186,7 @@ fn node_config(config: &ServerSettings, folder: &DataFolder, address: &Address) 
         design: config.design,
         election: config.election.unwrap_or_default(),
         peers: config.peers.clone(),
-        rooms: config.rooms.clone(),
+        rooms: config.rooms.iter().map(RoomId::from).collect(),
         discovery: !config.no_discovery,
         admission: if rules.takes_guests { Admission::Everyone } else { Admission::Accounts },
         timing,

@@ -9,8 +9,8 @@ use super::output::{json_line, say, show};
 use super::render::{columns, counted, local};
 use crate::client::explain::upgrade;
 use crate::client::{QueryError, fetch_status, fetch_status_of_room};
-use crate::domain::NodeId;
 use crate::domain::visible::visible;
+use crate::domain::{NodeId, UserId};
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
 use crate::protocol::content::operation::Operation;
@@ -229,7 +229,7 @@ pub(crate) fn rooms_table(rooms: &[RoomStatus]) -> String {
     for room in rooms {
         let replicas: Vec<&str> = room.replicas.iter().map(NodeId::as_str).collect();
         lines.push([
-            room.room_id.clone(),
+            room.room_id.to_string(),
             room.host.as_ref().map_or("-", NodeId::as_str).into(),
             replicas.join(" "),
             room.messages.to_string(),
@@ -249,7 +249,7 @@ pub(crate) fn statistics_table(statistics: &Statistics) -> String {
     rows.extend(rooms.iter().map(|room| {
         let numbers = [room.messages, room.bytes, room.senders, room.members];
         let [messages, bytes, senders, members] = numbers.map(|number| number.to_string());
-        [room.room_id.clone(), messages, bytes, senders, members]
+        [room.room_id.to_string(), messages, bytes, senders, members]
     }));
     let head = format!(
         "{} of {}, {deleted} deleted, {}, {}\n",
@@ -272,7 +272,7 @@ fn ring(ids: &[NodeId]) -> String {
 const MEMBERS_SHOWN: usize = 8;
 
 /// The number of members and the first of `names`. There are `more` members besides `names`.
-fn members(names: &[String], more: u64) -> String {
+fn members(names: &[UserId], more: u64) -> String {
     let shown = names.iter().take(MEMBERS_SHOWN).cloned().collect::<Vec<_>>().join(", ");
     let count = names.len() as u64 + more;
     match more + names.len().saturating_sub(MEMBERS_SHOWN) as u64 {
@@ -471,7 +471,7 @@ lobby\u{7}  n1    n1 n3     12        2 alice, bob
 
     #[test]
     fn long_lists_of_members_are_cut() {
-        let names: Vec<String> = (0..20).map(|n| format!("u{n}")).collect();
+        let names: Vec<UserId> = (0..20).map(|n| format!("u{n}").into()).collect();
         assert_eq!(members(&names, 0), "20 u0, u1, u2, u3, u4, u5, u6, u7 and 12 more");
         assert_eq!(members(&names, 5), "25 u0, u1, u2, u3, u4, u5, u6, u7 and 17 more");
         assert_eq!(members(&[], 0), "0");

@@ -22,10 +22,10 @@ use super::render::{columns, local};
 use super::{Outcome, names, page_link, text_of, warn};
 use crate::client::status_query::{list_accounts, restricted, set_display_name};
 use crate::client::{ChatClient, QueryError, fetch_status};
-use crate::domain::Token;
 use crate::domain::ids::Name;
 use crate::domain::input::name::{has_uncertain_reading, new_user};
 use crate::domain::visible::{visible, visible_lines};
+use crate::domain::{Token, UserId};
 use crate::error::StartError;
 use crate::protocol::content::webhook::Listed;
 use crate::protocol::content::{
@@ -361,7 +361,7 @@ fn new_verifier(name: &Name, file: Option<&Path>) -> Result<String, StartError> 
 }
 
 /// The accounts as a line of JSON. A restricted one keeps the role `guest`, which scripts know.
-fn json_of(accounts: &[AccountStatus], restricted: &[String]) -> String {
+fn json_of(accounts: &[AccountStatus], restricted: &[UserId]) -> String {
     #[derive(Serialize)]
     struct Shown<'a> {
         #[serde(flatten)]
@@ -376,15 +376,15 @@ fn json_of(accounts: &[AccountStatus], restricted: &[String]) -> String {
 }
 
 /// The accounts as a table.
-pub(super) fn table(accounts: &[AccountStatus], restricted: &[String]) -> String {
+pub(super) fn table(accounts: &[AccountStatus], restricted: &[UserId]) -> String {
     table_with(accounts, restricted, &BTreeMap::new())
 }
 
 /// The same, with the `logins` that are not just a password.
 fn table_with(
     accounts: &[AccountStatus],
-    restricted: &[String],
-    logins: &BTreeMap<String, String>,
+    restricted: &[UserId],
+    logins: &BTreeMap<UserId, String>,
 ) -> String {
     let mut rows = vec![["ACCOUNT", "ROLE", "LOGIN", "TOKENS"].map(String::from)];
     for account in accounts {
@@ -401,7 +401,7 @@ fn table_with(
         let tokens = if tokens.is_empty() { "-".into() } else { tokens.join(", ") };
         let is_restricted = restricted.contains(&account.name);
         let role = if is_restricted { RESTRICTED.into() } else { account.role.to_string() };
-        rows.push([account.name.clone(), role, login.into(), tokens]);
+        rows.push([account.name.to_string(), role, login.into(), tokens]);
     }
     columns(&rows)
 }

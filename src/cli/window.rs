@@ -231,7 +231,7 @@ impl Window {
             ClientEvent::Members { names, .. } => names.iter().for_each(|name| self.meet(name)),
             ClientEvent::Rooms(rooms) => {
                 self.listed =
-                    rooms.iter().map(|room| room.room_id.clone()).take(NAMES_MAX).collect();
+                    rooms.iter().map(|room| room.room_id.to_string()).take(NAMES_MAX).collect();
             }
             _ => {}
         }
@@ -312,7 +312,7 @@ impl Window {
         let text = delivery.text.text();
         let named = self.people.mentions_of(&self.username, text);
         if self.account.is_muted(&delivery.room) {
-            return named.contains(&self.username);
+            return named.iter().any(|name| *name == self.username);
         }
         is_mention(text, &self.username) || !named.is_empty()
     }

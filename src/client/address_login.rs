@@ -27,7 +27,7 @@ pub(crate) fn user_of_address(
                 code: Code::WrongPassword | Code::InvalidName,
                 ..
             })) => Ok(None),
-            welcome => Ok(welcome?.user),
+            welcome => Ok(welcome?.user.map(String::from)),
         }
     })
 }

@@ -1,7 +1,7 @@
 //! Notices and the answers to requests, read from their messages.
 
 use super::event::{ClientEvent, Delivery};
-use crate::domain::Index;
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::bots::{BotCommands, CommandStep};
 use crate::protocol::content::home::HomeAnswer;
 use crate::protocol::content::quotation::Quotation;
@@ -19,12 +19,12 @@ pub(crate) enum Notice {
     /// The details of this message: its edit, reactions, thread and files.
     Updated(Delivery, Box<Update>),
     Typing {
-        room: String,
-        name: String,
+        room: RoomId,
+        name: UserId,
     },
     /// The private reply of a bot to a slash command.
     CommandReply {
-        bot: String,
+        bot: UserId,
         text: String,
     },
     RoomsChanged,
@@ -43,16 +43,16 @@ pub(crate) enum Answer {
     Rooms(Reply<RoomList>),
     Directory(Reply<RoomList>),
     /// A page of the members of this room.
-    Roster(String, Reply<People>),
+    Roster(RoomId, Reply<People>),
     Inbox(InboxRequest, Reply<InboxPage>),
     /// A page of a thread in this room.
-    Thread(String, ThreadRequest, Reply<HistoryPage>),
+    Thread(RoomId, ThreadRequest, Reply<HistoryPage>),
     /// A page of the pins of this room, or without one of the saved messages.
-    Marked(String, Reply<HistoryPage>),
+    Marked(RoomId, Reply<HistoryPage>),
     /// The account's list has changed for this room.
-    Followed(String, Follow, Reply<()>),
+    Followed(RoomId, Follow, Reply<()>),
     /// The members if it is a group, and the new room.
-    Created(Option<Create>, Reply<String>),
+    Created(Option<Create>, Reply<RoomId>),
     /// Where to upload or download a file.
     Path(Reply<FilePath>),
     /// Whom the mentions of a text notify.

@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::answer::{Answer, Notice};
 use super::change::Change;
 use super::session::Found;
-use crate::domain::Index;
+use crate::domain::{Index, UserId};
 use crate::protocol::content::{
     AccountStatus, ClusterStatus, Position, RoomStatus, Statistics, Topic,
 };
@@ -69,11 +69,11 @@ pub enum ClientEvent {
     /// The answer to [`Question::Account`](super::Question::Account): the accounts that were listed.
     Accounts(Vec<AccountStatus>),
     /// The restricted guests among these accounts.
-    Restricted(Vec<String>),
+    Restricted(Vec<UserId>),
     /// The answer to [`Question::Account`](super::Question::Account): a change is committed.
     Managed,
     /// The answer to [`Question::Members`](super::Question::Members).
-    Members { room: String, names: Vec<String>, notes: BTreeMap<String, String>, more: u64 },
+    Members { room: String, names: Vec<UserId>, notes: BTreeMap<UserId, String>, more: u64 },
     /// The answer to the latest search.
     Found(Box<Found>),
     /// A notice of an accepted type.
@@ -118,8 +118,8 @@ impl Delivery {
     pub(super) fn with_post<C>(chat: &Message<C>, text: Post, reader: &str, history: bool) -> Self {
         Self {
             message_id: chat.message_id.clone(),
-            room: chat.room_id.clone(),
-            sender: chat.sender_id.clone(),
+            room: chat.room_id.to_string(),
+            sender: chat.sender_id.to_string(),
             text,
             timestamp: chat.timestamp,
             position: chat.seq.map(Position::Sequence),

@@ -118,10 +118,10 @@ impl FakeCluster {
     fn status(&self, node: &str) -> ClusterStatus {
         let rooms = self.rooms.lock();
         let rooms = rooms.iter().map(|(name, room)| RoomStatus {
-            room_id: name.clone(),
+            room_id: name.as_str().into(),
             host: Some("n1".into()),
             replicas: vec!["n1".into(), "n2".into()],
-            members: room.members.iter().map(|(user, _)| user.clone()).collect(),
+            members: room.members.iter().map(|(user, _)| user.into()).collect(),
             messages: room.messages.len() as u64,
             ..RoomStatus::default()
         });
@@ -193,7 +193,7 @@ fn answer(
     let mut rooms = cluster.rooms.lock();
     match msg.type_name() {
         "CLIENT_JOIN" => {
-            user.clone_from(&msg.sender_id);
+            *user = msg.sender_id.to_string();
             *session = msg.content.parse::<ClientJoin>().unwrap().secret.unwrap().session_id();
             let addresses = cluster.addresses.lock().clone();
             let named = addresses
@@ -207,7 +207,7 @@ fn answer(
         }
         "JOIN_ROOM" => {
             let asked: JoinRoom = msg.content.parse().unwrap();
-            let room = rooms.entry(msg.room_id.clone()).or_default();
+            let room = rooms.entry(msg.room_id.to_string()).or_default();
             if !room.members.iter().any(|(_, member)| Arc::ptr_eq(member, conn)) {
                 room.members.push((user.clone(), Arc::clone(conn)));
             }
@@ -229,7 +229,7 @@ fn answer(
             }
         }
         "LEAVE_ROOM" => {
-            let room = rooms.entry(msg.room_id.clone()).or_default();
+            let room = rooms.entry(msg.room_id.to_string()).or_default();
             room.members.retain(|(_, member)| !Arc::ptr_eq(member, conn));
             conn.send(&ack);
         }
@@ -241,7 +241,7 @@ fn answer(
                 None => {}
             }
             drop(left);
-            let room = rooms.entry(msg.room_id.clone()).or_default();
+            let room = rooms.entry(msg.room_id.to_string()).or_default();
             let mut ack = ack;
             if room.seen.insert((session.clone(), msg.message_id.clone())) {
                 ack.position = Some(room.deliver(msg.clone()));
@@ -269,7 +269,7 @@ fn answer_kept(
     match msg.type_name() {
         "DELETE" => {
             let target = msg.content.parse::<Deletion>().unwrap().target;
-            let room = rooms.entry(msg.room_id.clone()).or_default();
+            let room = rooms.entry(msg.room_id.to_string()).or_default();
             let place = room.messages.iter().position(|chat| chat.message_id == target);
             let Some(place) = place else {
                 let error = Refusal::new(Code::NotFound, "NOT_FOUND");
@@ -301,7 +301,7 @@ fn answer_kept(
         }
         "HISTORY" => {
             let asked: HistoryRequest = msg.content.parse().unwrap();
-            let room = rooms.entry(msg.room_id.clone()).or_default();
+            let room = rooms.entry(msg.room_id.to_string()).or_default();
             let since = |chat: &&Envelope| chat.timestamp >= Some(asked.since);
             // Two messages per page. `after` is the number of messages returned before.
             let (told, past) = (asked.after.unwrap_or(0), room.messages.iter().filter(since));

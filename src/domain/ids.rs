@@ -1,4 +1,4 @@
-//! Typed ids, so that nodes, their incarnations and terms cannot be confused.
+//! Typed ids, so that users, rooms, nodes, their incarnations and terms cannot be confused.
 //!
 //! Node ids compare in *natural order*: digits by their value (`n2 < n10`), ties (`n1`, `n01`) by bytes. So the order of a ring is what a
 //! person expects.
@@ -13,11 +13,14 @@ use serde::{Deserialize, Serialize};
 use super::checked::{checked_text, id_fault};
 
 mod conversation;
+mod id;
 mod name;
 mod old;
 
 pub(crate) use conversation::partner;
 pub use conversation::{conversation, partners};
+pub(crate) use id::Id;
+pub use id::{RoomId, UserId};
 pub use name::Name;
 pub(crate) use name::NameFault;
 

@@ -14,6 +14,7 @@ use super::formatting::unformatted;
 use super::ids::Name;
 use super::letters::is_letter;
 use super::markup::atoms_with;
+use crate::domain::UserId;
 
 /// Mentions the accounts that follow the room.
 pub(crate) const CHANNEL: &str = "channel";
@@ -31,32 +32,42 @@ const UNKNOWN_CHARS_MAX: usize = 64;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Mention {
     /// A user, a group, [`CHANNEL`] or [`HERE`].
-    Name(String),
+    Name(UserId),
     /// A display name that several accounts have, as it was typed.
     Shared(String),
     /// A word that is no name, as it was typed.
     Unknown(String),
 }
 
+impl Mention {
+    /// The name, or the words as they were typed.
+    pub(crate) fn text(&self) -> &str {
+        match self {
+            Self::Name(name) => name,
+            Self::Shared(typed) | Self::Unknown(typed) => typed,
+        }
+    }
+}
+
 /// The names after an `@` in `text`, each once, in small letters. The caller knows which of them have an account.
-pub fn mentions(text: &str) -> Vec<String> {
+pub fn mentions(text: &str) -> Vec<UserId> {
     names_in(&find(text, |name| (Name::is_valid(name), false), |_| None))
 }
 
 /// The names in `text` that are [`CHANNEL`], [`HERE`], or of which `is_known` says so. Each `@` means at most one.
-pub(crate) fn known_mentions(text: &str, is_known: impl Fn(&str) -> bool) -> Vec<String> {
+pub(crate) fn known_mentions(text: &str, is_known: impl Fn(&str) -> bool) -> Vec<UserId> {
     shown_mentions(text, is_known, |_| None)
 }
 
 /// The bytes of the display name that a text begins with, and its user unless several have it.
-type Shown<'a> = Option<(usize, Option<&'a String>)>;
+type Shown<'a> = Option<(usize, Option<&'a UserId>)>;
 
 /// The user names that `text` mentions, also by the display names that `shown` finds after an `@`.
 pub(crate) fn shown_mentions<'a>(
     text: &str,
     is_known: impl Fn(&str) -> bool,
     shown: impl Fn(&str) -> Shown<'a>,
-) -> Vec<String> {
+) -> Vec<UserId> {
     names_in(&each_mention(text, is_known, shown))
 }
 
@@ -70,7 +81,7 @@ pub(crate) fn each_mention<'a>(
 }
 
 /// The names of `mentions` that count: each once, and only the first [`NAMES_MAX`].
-pub(crate) fn names_in(mentions: &[Mention]) -> Vec<String> {
+pub(crate) fn names_in(mentions: &[Mention]) -> Vec<UserId> {
     let mut names = Vec::new();
     for mention in mentions {
         if let Mention::Name(name) = mention
@@ -160,8 +171,8 @@ mod tests {
     #[test]
     fn each_sign_has_one_meaning() {
         let text = "@Bob. @anna.berg, _@bob_ @nobody @ｂob `@code` \\@escaped a@b.example";
-        let [bob, unknown] =
-            [Mention::Name, Mention::Unknown].map(|kind| move |word: &str| kind(word.into()));
+        let bob = |name: &str| Mention::Name(name.into());
+        let unknown = |word: &str| Mention::Unknown(word.into());
         let meant = [bob("bob"), unknown("anna.berg"), bob("bob"), unknown("nobody"), bob("bob")];
         assert_eq!(each_mention(text, |name| name == "bob", |_| None), meant);
     }

@@ -50,7 +50,7 @@ pub use chain_head::ChainHead;
 pub use checked::Address;
 pub(crate) use checked::ClusterName;
 pub use cluster_id::ClusterId;
-pub use ids::{Incarnation, Index, NodeId, Term};
+pub use ids::{Incarnation, Index, NodeId, RoomId, Term, UserId};
 pub use key::Key;
 pub use secret::{Secret, SecretText};
 pub use server_state::ServerState;

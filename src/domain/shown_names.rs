@@ -13,6 +13,7 @@ use std::ops::Bound::{Included, Unbounded};
 use unicode_normalization::char::decompose_canonical;
 
 use super::mentions::{CHANNEL, HERE};
+use crate::domain::UserId;
 
 /// The most characters of a display name in a mention.
 const MENTION_CHARS_MAX: usize = 64;
@@ -57,14 +58,14 @@ fn is_apart(rest: &str) -> bool {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ShownNames {
     /// The user names for each [key](key_of).
-    users: BTreeMap<String, BTreeSet<String>>,
+    users: BTreeMap<String, BTreeSet<UserId>>,
     /// The key for each user name.
-    keys: BTreeMap<String, String>,
+    keys: BTreeMap<UserId, String>,
 }
 
 impl ShownNames {
     /// The index of `people`, each a user name with its display name.
-    pub(crate) fn of<'a>(people: impl IntoIterator<Item = (&'a String, &'a String)>) -> Self {
+    pub(crate) fn of<'a>(people: impl IntoIterator<Item = (&'a UserId, &'a String)>) -> Self {
         let mut all = Self::default();
         people.into_iter().for_each(|(user, shown)| all.set(user, shown));
         all
@@ -84,18 +85,18 @@ impl ShownNames {
     }
 
     /// The users who are shown as `name`.
-    pub(crate) fn bearers(&self, name: &str) -> impl Iterator<Item = &String> + use<'_> {
+    pub(crate) fn bearers(&self, name: &str) -> impl Iterator<Item = &UserId> + use<'_> {
         self.users.get(&key_of(name)).into_iter().flatten()
     }
 
     /// The users with `word` in their display name, such as a first name. Accents do not count. If nobody has it, other spellings count.
-    pub(crate) fn with_word(&self, word: &str, is_known: impl Fn(&str) -> bool) -> Vec<&String> {
+    pub(crate) fn with_word(&self, word: &str, is_known: impl Fn(&str) -> bool) -> Vec<&UserId> {
         use super::spelling::{folded, spellings};
         let wanted = folded(&key_of(word));
         // A Japanese or Chinese name is mostly typed without its space.
         let is_whole = |key: &String| !wanted.is_ascii() && key.replace('-', "") == wanted;
         let has_word = |key: &String| key.split('-').any(|part| part == wanted) || is_whole(key);
-        let users = |fits: &dyn Fn(&str) -> bool| -> Vec<&String> {
+        let users = |fits: &dyn Fn(&str) -> bool| -> Vec<&UserId> {
             let fitting = self.users.iter().filter(|(key, _)| fits(key));
             fitting.flat_map(|(_, users)| users).filter(|user| is_known(user)).collect()
         };
@@ -143,7 +144,7 @@ impl ShownNames {
 /// Checks what must hold for any `text`, whose first line is also a display name.
 #[cfg(any(test, fuzzing))]
 pub(crate) fn check(text: &str) {
-    let (user, shown) = ("ann".to_string(), text.lines().next().unwrap_or_default().to_string());
+    let (user, shown) = (UserId::from("ann"), text.lines().next().unwrap_or_default().to_string());
     let names = ShownNames::of([(&user, &shown)]);
     let found = super::mentions::shown_mentions(
         &format!("@{text}"),

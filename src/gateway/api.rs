@@ -31,7 +31,7 @@ use super::web::response::Response;
 use super::web::transfer::{self, Download, Files};
 use super::web::{Access, REQUEST_TIMEOUT};
 use crate::domain::ids::{Name, Named};
-use crate::domain::{Token, TokenId};
+use crate::domain::{RoomId, Token, TokenId, UserId};
 use crate::gateway::slack_text::{Imported, SlackId};
 use crate::network::{Batch, TCPConnection};
 use crate::protocol::content::mail::STOP_PATH;
@@ -79,7 +79,7 @@ pub(crate) trait Server {
     fn facts(&self) -> Facts;
 
     /// The account that has `token`, as far as this server has applied the log.
-    fn owner_of(&self, token: TokenId) -> Option<String>;
+    fn owner_of(&self, token: TokenId) -> Option<UserId>;
 
     /// Whether a room has this id, and no other room has it as its title.
     fn is_plain_room(&self, room: &str) -> bool;
@@ -94,7 +94,7 @@ pub(crate) trait Server {
     fn imported(&self, ids: BTreeSet<SlackId>) -> Imported;
 
     /// The room that `#typed` means in a text for `reader`, who may read that room.
-    fn room_named(&self, reader: &str, typed: &str) -> Option<String>;
+    fn room_named(&self, reader: &str, typed: &str) -> Option<RoomId>;
 
     /// Whether `user` is a member of `room`. The caller must have checked that its bot may see the room and the user.
     fn is_member(&self, user: &str, room: &str) -> bool;
@@ -103,7 +103,7 @@ pub(crate) trait Server {
     fn title_of(&self, room: &str) -> (String, bool);
 
     /// The room and the index of the message that has `file`. The caller must check the right to that message.
-    fn message_with(&self, file: u64) -> Option<(String, u64)>;
+    fn message_with(&self, file: u64) -> Option<(RoomId, u64)>;
 
     /// The connections of Socket Mode, for which an orderly stop waits.
     fn sockets(&self) -> &OpenSockets;

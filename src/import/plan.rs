@@ -17,6 +17,7 @@ use crate::domain::ids::{Name, conversation, partner};
 use crate::domain::input::language::check_tag;
 use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::visible::visible;
+use crate::domain::{RoomId, UserId};
 use crate::protocol::content::archive::ArchivedReferences;
 use crate::protocol::content::home::{Groups, TEAM_BYTES_MAX, TeamChange};
 use crate::protocol::content::import::{
@@ -53,7 +54,7 @@ pub(super) struct Plan {
     pub(super) spooled_files: usize,
     pub(super) ages: Ages,
     /// The accounts that are no members.
-    roles: BTreeMap<String, Role>,
+    roles: BTreeMap<UserId, Role>,
     /// A sentence for each account of an earlier import that has a higher role here than in the export.
     pub(super) demoted: Vec<String>,
     /// The emoji of the export.
@@ -265,7 +266,7 @@ impl<'a> Planner<'a> {
     /// The id here of the room `id`, or of that conversation of the person `by`.
     fn place_here(&self, id: &str, by: &str) -> Option<String> {
         match partner(id, by) {
-            Some(other) => Some(conversation(self.user_name(by)?, self.user_name(other)?)),
+            Some(other) => Some(conversation(self.user_name(by)?, self.user_name(other)?).into()),
             None => self.room_name(id).map(String::from),
         }
     }
@@ -386,7 +387,7 @@ impl Sink for Planner<'_> {
                 continue;
             }
             let members =
-                ids.iter().filter_map(|it| self.user_name(it)).map(String::from).collect();
+                ids.iter().filter_map(|it| self.user_name(it)).map(UserId::from).collect();
             self.plan.items.push(ImportItem::Change(TeamChange::Group { name, members }));
         }
         self.plan
@@ -399,7 +400,7 @@ impl Sink for Planner<'_> {
             return self.left_out("timers of people without an account", by);
         };
         match self.place_here(&timer.room_id, by) {
-            Some(it) => timer.room_id = it,
+            Some(it) => timer.room_id = it.into(),
             None if timer.room_id.is_empty() => {}
             None => timer.give_back_unimported(timer.room_id.clone()),
         }
@@ -416,7 +417,12 @@ impl Sink for Planner<'_> {
             return;
         };
         for section in &mut personal.sections {
-            section.rooms = section.rooms.iter().filter_map(|id| self.place_here(id, of)).collect();
+            section.rooms = section
+                .rooms
+                .iter()
+                .filter_map(|id| self.place_here(id, of))
+                .map(RoomId::from)
+                .collect();
         }
         if personal.is_valid() {
             self.plan.items.push(ImportItem::Personal(user, personal));

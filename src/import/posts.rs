@@ -9,10 +9,10 @@ use super::plan::{Plan, TIME_MAX_MS};
 use super::records::{self, Attachment, Export, FILES_OF_OTHERS, ImportError, Post};
 use super::spool::Sorted;
 use super::{Progress, Stage, spool_fault};
-use crate::domain::Index;
 use crate::domain::emoji::as_reaction;
 use crate::domain::formatting::{is_code, without_ansi};
 use crate::domain::ids::Name;
+use crate::domain::{Index, UserId};
 use crate::protocol::content::extras::Extras;
 use crate::protocol::content::import::{ImportItem, ImportedPost, PostKey};
 use crate::protocol::content::link_preview::LinkPreview;
@@ -174,7 +174,7 @@ impl Sender<'_> {
                 return None;
             };
             left = rest;
-            Some(name.to_string())
+            Some(UserId::from(name))
         };
         let first_unread_of = post.first_unread_of.iter().filter_map(&mut account_of).collect();
         let items = post.unread_in_inbox_of.iter();

@@ -25,7 +25,7 @@ impl Sender<'_> {
         let ArchivedQuote { room, id } = references.quotes.as_ref()?;
         let Some((room, key)) = self.find(room, *id) else { return Some(Reference::default()) };
         Some(Reference {
-            room_id: room.name.clone(),
+            room_id: room.name.as_str().into(),
             ms: key.map_or(0, |PostKey(ms, ..)| ms),
             stamp: 0,
             fingerprint: key.map_or(0, |key| fingerprint_of(&room.source, key)),

@@ -10,6 +10,7 @@ use super::records::{
     Attachment, Export, ImportError, Opened, Person, PersonKind, Post, Reaction, Room, RoomKind,
     Sink,
 };
+use crate::domain::UserId;
 use crate::domain::input::json::{check, count};
 use crate::protocol::content::archive::{
     ArchivedFile, ArchivedMessage, ArchivedPerson, ArchivedRoom, ArchivedTimer, EMOJI, FORMAT,
@@ -164,12 +165,12 @@ fn room(line: ArchivedRoom) -> Room {
         title: line.title,
         description: line.description,
         topic: line.topic,
-        members: line.members,
+        members: sources_of(line.members),
         is_archived: line.archived,
         is_default: Some(line.default),
         is_read_only: line.read_only,
-        invited: line.invited,
-        moderators: line.moderators,
+        invited: sources_of(line.invited),
+        moderators: sources_of(line.moderators),
         rules: line.rules,
         rights: line.rights,
     }
@@ -203,10 +204,9 @@ fn post(line: ArchivedMessage, listing: Listing, sink: &mut dyn Sink) -> Result<
     if sink.user_name(&line.by).is_none() {
         sink.person(Person::unlisted(&line.by));
     }
-    let reactions = line
-        .reactions
-        .into_iter()
-        .flat_map(|it| it.by.into_iter().map(move |by| Reaction { emoji: it.emoji.clone(), by }));
+    let reactions = line.reactions.into_iter().flat_map(|it| {
+        it.by.into_iter().map(move |by| Reaction { emoji: it.emoji.clone(), by: by.into() })
+    });
     let post = Post {
         is_tombstone: false,
         room: line.room,
@@ -222,12 +222,21 @@ fn post(line: ArchivedMessage, listing: Listing, sink: &mut dyn Sink) -> Result<
         is_pinned: line.pinned,
         edited_ms: line.edited_ms,
         reactions: reactions.collect(),
-        first_unread_of: line.first_unread_of,
-        unread_in_inbox_of: line.unread_in_inbox_of.into_iter().collect(),
+        first_unread_of: sources_of(line.first_unread_of),
+        unread_in_inbox_of: line
+            .unread_in_inbox_of
+            .into_iter()
+            .map(|(user, reason)| (user.into(), reason))
+            .collect(),
         attachments,
         references: Some(line.references),
         extras: line.extras,
         link_picture,
     };
     sink.post(post).map_err(Fault::Other)
+}
+
+/// In an export, a user name is the source of its person.
+fn sources_of(users: Vec<UserId>) -> Vec<String> {
+    users.into_iter().map(String::from).collect()
 }

@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::SecretText;
 use crate::domain::checked::{Address, ClusterName, session};
 use crate::domain::cluster_id::ClusterId;
 use crate::domain::ids::{Incarnation, NodeId, Term};
 use crate::domain::secret::Secret;
 use crate::domain::vector_clock::VectorClock;
+use crate::domain::{RoomId, SecretText, UserId};
 use crate::protocol::Message;
 
 mod account;
@@ -188,7 +188,7 @@ pub(crate) struct Welcome {
     pub chat_url: Option<String>,
     /// The user name, after a login with an e-mail address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub user: Option<String>,
+    pub user: Option<UserId>,
     /// Only in a chat that has recovered or taken over. A client that has known another id must forget its positions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster_id: Option<ClusterId>,
@@ -252,7 +252,7 @@ pub enum DiscoveryContent {
         leader: Option<NodeId>,
         /// The first rooms by name; STATUS lists the others. Empty over UDP.
         #[serde(default)]
-        rooms: Vec<String>,
+        rooms: Vec<RoomId>,
     },
 }
 
@@ -274,7 +274,7 @@ pub enum MetadataContent {
     /// To the leader: a client wants this room; assign it a host.
     Request {
         /// The room.
-        room_id: String,
+        room_id: RoomId,
     },
     /// From a new leader, or after a server died: asks for a report.
     Collect {
@@ -284,9 +284,9 @@ pub enum MetadataContent {
     /// To the leader: the rooms on the sender's disk, and the hosts that it knows.
     Report {
         /// Rooms with messages on the sender's disk, and how many messages.
-        held: BTreeMap<String, u64>,
+        held: BTreeMap<RoomId, u64>,
         /// The room locations that the sender knows.
-        room_locations: BTreeMap<String, NodeId>,
+        room_locations: BTreeMap<RoomId, NodeId>,
         /// Their version.
         version: Option<MetadataVersion>,
     },
@@ -297,7 +297,7 @@ pub enum MetadataContent {
         /// The version that it changes.
         base: Option<MetadataVersion>,
         /// Room to host.
-        room_locations: BTreeMap<String, NodeId>,
+        room_locations: BTreeMap<RoomId, NodeId>,
     },
 }
 
@@ -337,7 +337,7 @@ pub(crate) struct Held {
     /// The receiver's incarnation that stamped the messages.
     pub origin: Incarnation,
     /// The rooms whose counts changed.
-    pub rooms: BTreeMap<String, HeldCount>,
+    pub rooms: BTreeMap<RoomId, HeldCount>,
 }
 
 /// How many messages of another server a server has in one room.
@@ -357,7 +357,7 @@ pub(crate) enum SyncContent {
     /// How far the sender is with these rooms.
     Clocks {
         /// The rooms.
-        rooms: BTreeMap<String, RoomClock>,
+        rooms: BTreeMap<RoomId, RoomClock>,
         /// Whether the receiver should answer with its own clocks.
         reply: bool,
     },
@@ -413,14 +413,14 @@ pub(crate) struct RoomClock {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct SessionPresence {
     /// The user's name.
-    pub user: String,
+    pub user: UserId,
     /// See [`Presence::epoch`].
     pub epoch: u64,
     /// See [`Presence::logged_in`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub logged_in: bool,
     /// The rooms that it is in.
-    pub rooms: Vec<String>,
+    pub rooms: Vec<RoomId>,
     /// See [`Presence::profile`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<Arc<Profile>>,

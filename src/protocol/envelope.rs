@@ -14,7 +14,7 @@ use super::json_object::{push_json, push_text};
 use super::message::is_of_0_2;
 use super::{Body, Event, Message, PeerMessage, Post, RecordType, Refusal, Request};
 use crate::domain::checked::{Fault, from_json, message_id_fault};
-use crate::domain::{Incarnation, Term, VectorClock};
+use crate::domain::{Incarnation, RoomId, Term, UserId, VectorClock};
 
 /// A message of any type whose content is not decoded yet. The tests and the laboratory also write one, as a client in another language would.
 pub type Envelope = Message<Raw>;
@@ -241,7 +241,7 @@ impl Envelope {
     }
 
     /// A message of the type `type_name`, such as `CHAT`, without a content.
-    pub fn typed(type_name: &'static str, sender_id: impl Into<String>) -> Self {
+    pub fn typed(type_name: &'static str, sender_id: impl Into<UserId>) -> Self {
         Self::new(sender_id, Raw { type_name, json: Json::Absent })
     }
 
@@ -361,9 +361,9 @@ struct Fields {
     #[serde(rename = "type")]
     type_name: TypeName,
     #[serde(default)]
-    sender_id: String,
+    sender_id: UserId,
     #[serde(default)]
-    room_id: String,
+    room_id: RoomId,
     #[serde(default)]
     content: Json,
     origin: Option<Incarnation>,

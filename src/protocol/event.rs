@@ -34,6 +34,7 @@ use super::content::{
 use super::entry::accounts::Own;
 use super::sites::orders;
 use super::{Body, Post, Refusal};
+use crate::domain::UserId;
 
 /// An answer, which repeats the id of its request, or a notice. Its `type` is the name of the variant, unless the variant names another one.
 #[derive(Clone, Serialize, IntoStaticStr, VariantNames)]
@@ -233,7 +234,7 @@ impl fmt::Debug for Event {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct ChangedPeople {
-    pub(crate) changed: Vec<String>,
+    pub(crate) changed: Vec<UserId>,
 }
 
 /// A type of notice that a client gets only if its CLIENT_JOIN accepts it.

@@ -17,7 +17,7 @@ use serde::Serialize;
 use super::Content;
 use super::content::{Arrival, Position};
 use super::json_object::{JsonObject, push_json};
-use crate::domain::{Incarnation, Term, VectorClock};
+use crate::domain::{Incarnation, RoomId, Term, UserId, VectorClock};
 
 /// A message that was serialised once (JSON, without framing) and is shared by all its receivers.
 pub type Frame = Arc<[u8]>;
@@ -74,9 +74,9 @@ pub struct Message<C = Content> {
     /// Chosen by the sender. Together with the session it identifies duplicates. Answers repeat it.
     pub message_id: String,
     /// The user name of a client, or the id of a server.
-    pub sender_id: String,
+    pub sender_id: UserId,
     /// The room that the message is about, empty if none.
-    pub room_id: String,
+    pub room_id: RoomId,
     /// The content, which also has the `type`.
     pub content: C,
     /// The incarnation that stamped a CHAT (between servers and in the log).
@@ -101,11 +101,11 @@ pub struct Message<C = Content> {
 
 impl<C> Message<C> {
     /// A message from `sender_id`; all other outer fields are empty.
-    pub fn new(sender_id: impl Into<String>, content: C) -> Self {
+    pub fn new(sender_id: impl Into<UserId>, content: C) -> Self {
         Self {
             message_id: String::new(),
             sender_id: sender_id.into(),
-            room_id: String::new(),
+            room_id: RoomId::default(),
             content,
             origin: None,
             vector_clock: None,
@@ -128,7 +128,7 @@ impl<C> Message<C> {
 
     /// Sets the room.
     #[must_use]
-    pub fn in_room(mut self, room_id: impl Into<String>) -> Self {
+    pub fn in_room(mut self, room_id: impl Into<RoomId>) -> Self {
         self.room_id = room_id.into();
         self
     }

@@ -16,6 +16,7 @@ use super::content::{ClusterIds, MembersContent, TermStart};
 use super::envelope::{HasJson, Json};
 use super::message::is_of_0_2;
 use super::{Body, Envelope, Malformed, Message, Post, Raw, Recorded, Refusal};
+use crate::domain::UserId;
 use crate::domain::checked::{Fault, check_numbers};
 
 /// The content of a stored message.
@@ -140,17 +141,17 @@ impl Body for Content {
 
 impl Message {
     /// A record of `record_type` from `sender_id`; all other fields are empty.
-    pub fn of(record_type: RecordType, sender_id: impl Into<String>) -> Self {
+    pub fn of(record_type: RecordType, sender_id: impl Into<UserId>) -> Self {
         Self::new(sender_id, Content::empty(record_type))
     }
 
     /// A CHAT from `sender_id`.
-    pub fn chat(sender_id: impl Into<String>, post: impl Into<Post>) -> Self {
+    pub fn chat(sender_id: impl Into<UserId>, post: impl Into<Post>) -> Self {
         Self::new(sender_id, Content::from(post))
     }
 
     /// The entry from `sender_id` that has `content`.
-    pub(crate) fn entry<T: Recorded>(sender_id: impl Into<String>, content: &T) -> Self {
+    pub(crate) fn entry<T: Recorded>(sender_id: impl Into<UserId>, content: &T) -> Self {
         Self::of(T::TYPE, sender_id).with_content(content)
     }
 

@@ -14,6 +14,7 @@ pub(crate) use reasons::Reason;
 use serde::{Deserialize, Serialize};
 
 use super::{Event, Message};
+use crate::domain::UserId;
 use crate::domain::sentence::Sentence;
 
 /// Why a request was not carried out, or why a connection ends.
@@ -54,7 +55,7 @@ pub(crate) enum Wait {
     /// A specific answer, which resumes the connection. It may take this long.
     Answer(Duration),
     /// That this user name becomes free.
-    Name(String),
+    Name(UserId),
 }
 
 impl Refusal {

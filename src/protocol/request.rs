@@ -38,6 +38,7 @@ use super::peer::contents::Greeting;
 use super::sites::orders;
 use super::sites::packets::SitePacket;
 use super::{Body, Message, Post, Refusal};
+use crate::domain::RoomId;
 
 /// A request. Its `type` is the name of the variant, unless the variant shares that of another one.
 #[derive(Clone, Serialize, IntoStaticStr, VariantNames)]
@@ -271,7 +272,7 @@ impl Request {
     pub(crate) const NEEDS_RAFT: &str = "; start all servers with --design raft";
 
     /// The message with this request, about `room_id`.
-    pub fn in_room(self, room_id: impl Into<String>) -> Message<Self> {
+    pub fn in_room(self, room_id: impl Into<RoomId>) -> Message<Self> {
         Message::from(self).in_room(room_id)
     }
 

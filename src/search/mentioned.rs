@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::words::{Word, words};
+use crate::domain::UserId;
 use crate::domain::markup::{AtomKind, atoms_with};
 use crate::domain::mentions::TEXT_BYTES_MAX;
 use crate::domain::shown_names::ShownNames;
@@ -20,7 +21,7 @@ const PEOPLE_MAX: usize = 100;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Mentioned {
     /// The words of each one's display name, by user name.
-    shown: BTreeMap<String, Vec<Word>>,
+    shown: BTreeMap<UserId, Vec<Word>>,
     /// The display names that begin like one of these user names: `@max Power` may mean somebody else than `max`.
     rivals: ShownNames,
 }
@@ -33,7 +34,7 @@ fn other_spellings(name: &str) -> impl Iterator<Item = Vec<Word>> {
 
 impl Mentioned {
     /// Those of `people`, each a user name and a display name, whose words have the highest `score` above 0.
-    pub(super) fn among(people: &[(String, String)], score: impl Fn(&Word) -> usize) -> Self {
+    pub(super) fn among(people: &[(UserId, String)], score: impl Fn(&Word) -> usize) -> Self {
         let names: Vec<_> = people.iter().map(|(_, name)| words(name)).collect();
         let score_of = |name: &[Word]| name.iter().map(&score).sum::<usize>();
         let fitting = people.iter().zip(&names).filter_map(|((user, name), plain)| {
@@ -93,7 +94,7 @@ impl Mentioned {
         let (mut bytes, mut points) = (0, post.prefix().chars().count());
         let mentions = atoms.iter().filter(|atom| atom.kind == AtomKind::Name).filter_map(|atom| {
             let user = text[atom.whole.clone()].trim_start_matches(|c: char| !c.is_alphanumeric());
-            let name = self.shown.get(&user.to_ascii_lowercase())?;
+            let name = self.shown.get(&*user.to_ascii_lowercase())?;
             points += text[bytes..atom.whole.end].chars().count();
             bytes = atom.whole.end;
             Some(((points - user.chars().count(), points), &name[..]))

@@ -16,6 +16,7 @@ use jiff::tz::{Offset, TimeZone};
 use super::mentioned::Mentioned;
 use super::phrase::{Phrase, joined};
 use super::words::{Word, glued, words, words_of};
+use crate::domain::UserId;
 use crate::domain::ids::{Name, conversation};
 use crate::domain::sentence::{Sentence, sentence, text};
 use crate::protocol::Message;
@@ -196,7 +197,7 @@ impl Query {
     }
 
     /// Makes it find the mentions of `people` by their display names, too. Each is a user name and a display name.
-    pub(crate) fn include_mentions(&mut self, people: &[(String, String)]) {
+    pub(crate) fn include_mentions(&mut self, people: &[(UserId, String)]) {
         let score = |word: &Word| self.phrases.iter().map(|phrase| phrase.score(word)).sum();
         self.mentioned = Mentioned::among(people, score);
     }
@@ -246,8 +247,9 @@ impl Query {
             "from" if value == "me" && Name::is_valid(user) => self.senders.push(user.into()),
             "from" => self.senders.extend(ids(Sought::Person, '@')?),
             "in" if value.starts_with('@') => {
-                self.rooms
-                    .extend(ids(Sought::Person, '@')?.iter().map(|it| conversation(user, it)));
+                self.rooms.extend(
+                    ids(Sought::Person, '@')?.iter().map(|it| conversation(user, it).into()),
+                );
             }
             "in" => self.rooms.extend(ids(Sought::Room, '#')?),
             "after" => self.since_ms = Some(start_of_day(value, zone)?),
@@ -294,7 +296,9 @@ impl Query {
         parsed: &Parsed,
         is_similar: &dyn Fn(usize, usize, &str) -> bool,
     ) -> Option<Marks> {
-        let allows = |names: &[String], name| names.is_empty() || names.contains(name);
+        let allows = |names: &[String], name: &str| {
+            names.is_empty() || names.iter().any(|allowed| allowed == name)
+        };
         let dates = self.since_ms.unwrap_or(0)..self.before_ms.unwrap_or(u64::MAX);
         let is_in_time = msg.timestamp.is_none_or(|ms| dates.contains(&ms));
         if !allows(&self.senders, &msg.sender_id)

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::Instant;
 
-use crate::domain::{Address, ClusterId, NodeId, Term};
+use crate::domain::{Address, ClusterId, NodeId, RoomId, Term};
 use crate::network::ConnId;
 use crate::protocol::content::settings::Report;
 use crate::protocol::content::{ClientJoin, ClusterStatus, Hello, JoinRoom, Welcome};
@@ -37,9 +37,9 @@ pub(super) enum CoreEvent {
     /// The connection of the session ended. The session may resume, here or on another server.
     ClientGone(String),
     /// The session left the room, or all rooms. It must not be sent any more of the history.
-    Left { session: String, room_id: Option<String> },
+    Left { session: String, room_id: Option<RoomId> },
     /// A session joined or left the room.
-    RoomChanged(String),
+    RoomChanged(RoomId),
     /// The free disk space of a server changed.
     DisksChanged,
     /// The set of live servers changed.
@@ -191,7 +191,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
 
     /// The first rooms after the name `after` that `reader` may know of, at least `most` of them if there are that many.
     fn room_names(&self, core: &Core, reader: Reader, after: &str, most: usize)
-    -> BTreeSet<String>;
+    -> BTreeSet<RoomId>;
 
     /// What the cluster page shows of the design at `now`.
     fn view(&self, core: &Core, now: Instant) -> DesignView;

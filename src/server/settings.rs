@@ -4,7 +4,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::{Address, ClusterId, ClusterName, Incarnation, Key, NodeId};
+use crate::domain::{Address, ClusterId, ClusterName, Incarnation, Key, NodeId, RoomId};
 use crate::error::StartError;
 use crate::server::Design;
 use crate::server::election::{ElectionKind, ElectionTiming};
@@ -80,7 +80,7 @@ pub struct NodeConfig {
     /// Servers to dial at the start, besides those that discovery finds.
     pub peers: Vec<String>,
     /// Rooms that exist from the start.
-    pub rooms: Vec<String>,
+    pub rooms: Vec<RoomId>,
     /// Whether it broadcasts on the discovery port.
     pub discovery: bool,
     /// Which users may join (designs `sequencer` and `raft`).

@@ -74,10 +74,11 @@ pub(super) fn convert(stored: &mut Stored) -> Result<(), String> {
         // No server has all rooms, so none knows whether `Ops` has to stay apart from some `ops`.
         "ring" => {
             for chat in stored.records.iter_mut().filter(|record| !record.room_id.is_empty()) {
-                for name in [&mut chat.sender_id, &mut chat.room_id] {
-                    if !Name::is_valid(name) {
-                        *name = Name::with_checksum(name).into();
-                    }
+                if !Name::is_valid(&chat.sender_id) {
+                    chat.sender_id = Name::with_checksum(&chat.sender_id).into();
+                }
+                if !Name::is_valid(&chat.room_id) {
+                    chat.room_id = Name::with_checksum(&chat.room_id).into();
                 }
             }
         }
@@ -89,7 +90,7 @@ pub(super) fn convert(stored: &mut Stored) -> Result<(), String> {
 /// Logs the new names in a log of `ring`.
 fn tell_renamed(stored: &Stored) {
     let chats = stored.records.iter().filter(|record| !record.room_id.is_empty());
-    let names = chats.flat_map(|chat| [("user", &chat.sender_id), ("room", &chat.room_id)]);
+    let names = chats.flat_map(|chat| [("user", &*chat.sender_id), ("room", &chat.room_id)]);
     for (what, old) in names.filter(|(_, old)| !Name::is_valid(old)).collect::<BTreeSet<_>>() {
         log::info!("the {what} {old:?} is called {} from now on", Name::with_checksum(old));
     }

@@ -9,8 +9,7 @@ use super::event::{Kind, Run, TraceEvent};
 use super::live::for_strangers;
 use super::tracer::Standing;
 use super::words::words;
-use crate::domain::NodeId;
-use crate::domain::ids::partners;
+use crate::domain::{NodeId, UserId};
 use crate::protocol::{Body, Envelope, Frame};
 use crate::storage::LogIndex;
 
@@ -23,7 +22,7 @@ pub enum Who {
     /// Another server.
     Server(NodeId),
     /// A client: the user's name, and the session once it is known.
-    Client(Arc<str>, Arc<str>),
+    Client(UserId, Arc<str>),
 }
 
 /// An event of a server.
@@ -199,7 +198,7 @@ fn meet(event: &mut TraceEvent, who: &Who) {
 
 fn describe(mut event: TraceEvent, msg: &Envelope, user: Option<&str>) -> TraceEvent {
     event.message_type = Some(msg.type_name().into());
-    if partners(&msg.room_id).is_some() {
+    if msg.room_id.partners().is_some() {
         // Not even an operator learns who talks with whom.
         event.clients.clear();
         event.session.clear();
@@ -209,7 +208,7 @@ fn describe(mut event: TraceEvent, msg: &Envelope, user: Option<&str>) -> TraceE
     let said = words(msg, user);
     (event.say, event.about) = (said.say, said.about);
     event.id.clone_from(&msg.message_id);
-    event.room.clone_from(&msg.room_id);
+    event.room = msg.room_id.to_string();
     event.term = msg.term.as_ref().map_or_default(ToString::to_string);
     event
 }

@@ -5,7 +5,7 @@ use std::error::Error;
 use std::fmt::Write as _;
 
 use goldenscript::{Command, Context, Runner};
-use roundtable::domain::{Incarnation, NodeId, Term};
+use roundtable::domain::{Incarnation, NodeId, RoomId, Term};
 use roundtable::network::transport::Outbox;
 use roundtable::protocol::content::{MetadataContent, MetadataVersion};
 use roundtable::protocol::{Envelope, PeerMessage};
@@ -50,7 +50,7 @@ pub(crate) enum Verb {
 
 struct Server {
     store: MetadataStore,
-    held: BTreeMap<String, u64>,
+    held: BTreeMap<RoomId, u64>,
 }
 
 /// Servers that only know the locations of rooms.
@@ -80,7 +80,7 @@ impl Play {
     fn step(
         &mut self,
         id: &NodeId,
-        act: impl FnOnce(&mut MetadataStore, View, &Outbox) -> Vec<String>,
+        act: impl FnOnce(&mut MetadataStore, View, &Outbox) -> Vec<RoomId>,
     ) {
         let live = self.live();
         let Some(server) = self.servers.get_mut(id) else { return };
@@ -89,14 +89,14 @@ impl Play {
         let before = server.store.room_locations().clone();
         let said = act(&mut server.store, view, &outbox);
         let after = server.store.room_locations();
-        let rooms: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
-        let changed: Vec<&String> = rooms
+        let rooms: BTreeSet<&RoomId> = before.keys().chain(after.keys()).collect();
+        let changed: Vec<&RoomId> = rooms
             .into_iter()
             .filter(|room_id| before.get(*room_id) != after.get(*room_id))
             .collect();
         assert_eq!(changed, said.iter().collect::<Vec<_>>(), "what it says it changed");
         for room_id in changed {
-            let host = |map: &BTreeMap<String, NodeId>| {
+            let host = |map: &BTreeMap<RoomId, NodeId>| {
                 map.get(room_id).map_or("nobody".to_string(), NodeId::to_string)
             };
             _ = writeln!(self.output, "{id} {room_id}: {} => {}", host(&before), host(after));
@@ -166,7 +166,7 @@ impl Play {
     }
 }
 
-fn pairs<V: std::fmt::Display>(map: &BTreeMap<String, V>) -> String {
+fn pairs<V: std::fmt::Display>(map: &BTreeMap<RoomId, V>) -> String {
     let pairs: Vec<String> = map.iter().map(|(key, value)| format!("{key}={value}")).collect();
     if pairs.is_empty() { "nothing".into() } else { pairs.join(" ") }
 }
@@ -210,7 +210,8 @@ impl Runner for Play {
             }
             Verb::Disk { id, held } => {
                 let server = self.servers.get_mut(&id_of(id));
-                server.ok_or("no such server")?.held.clone_from(held);
+                server.ok_or("no such server")?.held =
+                    held.iter().map(|(room, count)| (room.into(), *count)).collect();
             }
             Verb::Elect(name) => self.elect(name),
             Verb::Want(id, room_id) => {

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use roundtable::client::{ChatClient, ClientEvent, ClientSettings};
-use roundtable::domain::SecretText;
+use roundtable::domain::{SecretText, UserId};
 use roundtable::protocol::Envelope;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -148,7 +148,7 @@ impl Sample {
             );
             reader.leave();
         }
-        let (old, new): (BTreeSet<&str>, BTreeSet<String>) = shown.iter().cloned().unzip();
+        let (old, new): (BTreeSet<&str>, BTreeSet<UserId>) = shown.iter().cloned().unzip();
         assert!(old.len() == shown.len() && new.len() == shown.len(), "senders merged: {shown:?}");
         for account in list(&self.expected["accounts"]).iter().filter(|it| it["disabled"] != true) {
             log_in(text(&account["name"])).leave();

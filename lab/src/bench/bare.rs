@@ -191,7 +191,7 @@ impl Relaying {
             return Ok(());
         }
         let next = self.members.len();
-        let room = *self.rooms.entry(wish.room_id).or_insert(next);
+        let room = *self.rooms.entry(wish.room_id.into()).or_insert(next);
         if room == next {
             self.members.push(Vec::new());
             self.pending.push(Vec::new());

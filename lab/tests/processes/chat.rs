@@ -291,7 +291,9 @@ fn a_room_named_on_several_servers_is_one_room() {
         for server in &cluster.servers {
             let rooms = server.status()?.rooms;
             let host = |host: Option<roundtable::domain::NodeId>| host.map(|id| id.to_string());
-            seen.push(rooms.into_iter().map(|room| (room.room_id, host(room.host))).collect());
+            seen.push(
+                rooms.into_iter().map(|room| (room.room_id.into(), host(room.host))).collect(),
+            );
         }
         let same = seen.iter().all(|rooms| *rooms == seen[0]);
         (same && seen[0].len() == 2).then(|| seen.remove(0))

@@ -10,6 +10,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use super::prose::{Lookup, escaped, html_of};
 use super::{ArchivedMessage, Contents, Index, Zip, entry};
 use crate::cli::render::local;
+use crate::domain::UserId;
 use crate::domain::formatting::unformatted;
 use crate::domain::mentions::exact;
 use crate::protocol::content::import::Readers;
@@ -159,7 +160,7 @@ impl Pages<'_, '_> {
             return "<blockquote><small>A message that is not in this archive</small></blockquote>"
                 .into();
         };
-        let name = contents.names(std::slice::from_ref(&quoted.by));
+        let name = contents.names(&[quoted.by.as_str().into()]);
         let mut time = local(quoted.ms).strftime("%Y-%m-%d %H:%M %Z").to_string();
         if room_id == self.room_id {
             let root = quoted.thread.unwrap_or(quoted.id);
@@ -183,7 +184,7 @@ impl Pages<'_, '_> {
     ) -> io::Result<()> {
         let (contents, id, mut out) = (self.contents, message.id, Vec::new());
         let (name, time) = (
-            contents.names(std::slice::from_ref(&message.by)),
+            contents.names(&[message.by.as_str().into()]),
             local(message.ms).strftime("%Y-%m-%d %H:%M %Z").to_string(),
         );
         let [edited, pinned, action] = [
@@ -239,10 +240,10 @@ impl Pages<'_, '_> {
 
 impl Contents<'_> {
     /// The display names of the people `ids`, as HTML.
-    fn names(&self, ids: &[String]) -> String {
+    fn names(&self, ids: &[UserId]) -> String {
         escaped(
             &ids.iter()
-                .map(|id| self.person(id).unwrap_or_else(|| id.clone()))
+                .map(|id| self.person(id).unwrap_or_else(|| id.into()))
                 .collect::<Vec<_>>()
                 .join(", "),
         )

@@ -33,7 +33,7 @@ impl TerminalClient {
                 let bot = self.members_in(bot)?.pop_first().unwrap_or_default();
                 let change = TeamChange::Command {
                     name: name.into(),
-                    command: BotCommand { bot, hint: hint.into() },
+                    command: BotCommand { bot: bot.into(), hint: hint.into() },
                 };
                 self.reply_to(Request::Team(change))?;
             }

@@ -8,6 +8,7 @@ use crate::cli::output::say;
 use crate::cli::render::{local, plain};
 use crate::cli::typed_line::text_only;
 use crate::cli::window::refusal;
+use crate::domain::UserId;
 use crate::domain::input::{moment, name};
 use crate::protocol::content::home::{HomeAnswer, HomeRequest, TeamChange};
 use crate::protocol::content::resolve::{Prefer, Resolve, Resolved, Sought};
@@ -160,7 +161,10 @@ impl TerminalClient {
             }
             ("set", false) | ("remove", true) => {
                 let members = self.members_in(rest)?;
-                let change = TeamChange::Group { name: group.into(), members };
+                let change = TeamChange::Group {
+                    name: group.into(),
+                    members: members.into_iter().map(UserId::from).collect(),
+                };
                 self.reply_to(Request::Team(change))?;
             }
             _ => return Err("use /groups, /groups set GROUP NAME…, or /groups remove GROUP".into()),

@@ -95,7 +95,7 @@ impl TerminalClient {
     /// Makes a room, opens it, and returns its id.
     fn make_room(&self, change: RoomChange) -> Result<String, String> {
         let request = Request::Room(change);
-        self.enter_new_room(|| Ok(self.await_answer(request)?.map_err(refusal)?.room_id))
+        self.enter_new_room(|| Ok(self.await_answer(request)?.map_err(refusal)?.room_id.into()))
     }
 
     /// Opens the room whose id `create` returns. The window's errands wait meanwhile.

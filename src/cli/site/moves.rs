@@ -15,10 +15,10 @@ use crate::cli::consequences::{Consent, fetch_plan};
 use crate::cli::output::{note, say};
 use crate::cli::settings::Chat;
 use crate::cli::{Outcome, names};
-use crate::domain::SecretText;
 use crate::domain::ids::Name;
 use crate::domain::input::name;
 use crate::domain::visible::{visible, visible_lines};
+use crate::domain::{SecretText, UserId};
 use crate::error::StartError;
 use crate::protocol::Cause;
 use crate::protocol::content::plan::Intent;
@@ -73,15 +73,15 @@ pub(crate) fn move_users(
 
 /// Where those of these accounts log in whose home is another site. Only an operator is told.
 pub(crate) fn elsewhere<'a>(
-    names: impl Iterator<Item = &'a String>,
+    names: impl Iterator<Item = &'a UserId>,
     servers: &Servers,
-) -> Vec<(String, String)> {
+) -> Vec<(UserId, String)> {
     let subjects: Vec<_> = names.map(|it| Class::Person.of(it)).collect();
     let pages = subjects.chunks(200).map(|it| survey(servers, it.iter().cloned().collect()));
     let pages =
         pages.map_while(|it| it.ok().and_then(|it| Some((it.status?.name, it.survey.homes))));
     let homes = pages.flat_map(|(own, homes)| homes.into_iter().filter(move |it| it.1 != own));
-    homes.map(|(subject, home)| (subject.name, format!("site:{home}"))).collect()
+    homes.map(|(subject, home)| (subject.name.into(), format!("site:{home}"))).collect()
 }
 
 /// The accounts or rooms that were `typed`.

@@ -38,7 +38,7 @@ pub(super) fn add(
 /// The webhooks as a table below that of the accounts. Empty if there are none.
 pub(super) fn table(webhooks: &[WebhookStatus]) -> String {
     let row = |WebhookStatus { name, room, id }: &WebhookStatus| {
-        [name.clone(), room.to_string(), format!("{id:.ID_DIGITS$}")]
+        [name.to_string(), room.to_string(), format!("{id:.ID_DIGITS$}")]
     };
     let head = ["WEBHOOK", "ROOM", "TOKEN"].map(String::from);
     let rows: Vec<_> = [head].into_iter().chain(webhooks.iter().map(row)).collect();

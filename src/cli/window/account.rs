@@ -8,9 +8,9 @@ use super::listing::{Listing, Progress};
 use super::{Errand, UNREAD_MAX, Window};
 use crate::cli::render::{columns, counted, plain};
 use crate::client::Delivery;
-use crate::domain::Index;
 use crate::domain::ids::{partner, partners};
 use crate::domain::shown_names::key_of;
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::bots::BotCommands;
 use crate::protocol::content::{
     Follow, InboxItem, InboxPage, InboxRequest, ListedRoom, Notify, ReadPosition, ReadThread,
@@ -30,7 +30,7 @@ pub(super) struct Account {
     pub(super) bot_commands: BotCommands,
     pub(super) listing: Listing<ListedRoom>,
     /// `None` for a guest, and before the first list.
-    rooms: Option<BTreeMap<String, ListedRoom>>,
+    rooms: Option<BTreeMap<RoomId, ListedRoom>>,
     /// The rooms that are joined and were not opened yet.
     pub(super) background: BTreeSet<String>,
     /// The rooms that the user has joined, and that are still to be put on the list.
@@ -66,9 +66,10 @@ impl Account {
     }
 
     /// Lists the new group `room_id` of the `invited` users, before the servers do.
-    pub(super) fn add_group(&mut self, room_id: &str, invited: Vec<String>) {
+    pub(super) fn add_group(&mut self, room_id: &str, invited: Vec<UserId>) {
         let (room_id, listed) = (room_id.to_string(), ListedRoom::default());
-        let group = ListedRoom { room_id, invited, group: true, followed: true, ..listed };
+        let group =
+            ListedRoom { room_id: room_id.into(), invited, group: true, followed: true, ..listed };
         if let Some(rooms) = &mut self.rooms {
             rooms.entry(group.room_id.clone()).or_insert(group);
         }
@@ -123,9 +124,15 @@ impl Window {
 
     /// The only one of the user's rooms that is shown as `title`.
     pub(in crate::cli) fn own_room(&self, title: &str) -> Option<String> {
-        let own = self.account.rooms.iter().flat_map(BTreeMap::keys).chain(&self.rooms);
+        let own = self
+            .account
+            .rooms
+            .iter()
+            .flat_map(BTreeMap::keys)
+            .map(RoomId::as_str)
+            .chain(self.rooms.iter().map(String::as_str));
         let mut fitting = own.filter(|it| key_of(&self.title(it)) == key_of(title));
-        fitting.next().filter(|first| fitting.all(|it| it == *first)).cloned()
+        fitting.next().filter(|first| fitting.all(|it| it == *first)).map(String::from)
     }
 
     /// Opens the room to start in, if that is still due. An account that is no member of it starts in a default room.
@@ -134,7 +141,7 @@ impl Window {
         let mut own = self.account.rooms.iter().flat_map(BTreeMap::values).filter(|it| it.followed);
         let chosen =
             own.clone().find(|it| it.room_id == usual).or_else(|| own.find(|it| it.default));
-        self.open(&chosen.map_or(usual, |it| it.room_id.clone()));
+        self.open(&chosen.map_or(usual, |it| it.room_id.to_string()));
     }
 
     /// Handles a page of the list, or its refusal.
@@ -164,25 +171,25 @@ impl Window {
     }
 
     /// Joins the rooms that were put on the list since the `former` one, and leaves those that were taken off.
-    fn follow_list(&mut self, rooms: &[ListedRoom], former: Option<&BTreeMap<String, ListedRoom>>) {
+    fn follow_list(&mut self, rooms: &[ListedRoom], former: Option<&BTreeMap<RoomId, ListedRoom>>) {
         let was_followed =
             |room: &str| former.and_then(|it| it.get(room)).is_some_and(|it| it.followed);
         for ListedRoom { room_id, group, .. } in rooms.iter().filter(|room| room.followed) {
             if !was_followed(room_id)
                 && partners(room_id).is_none()
-                && !self.rooms.contains(room_id)
+                && !self.rooms.iter().any(|joined| joined == room_id)
                 && self.account.background.len() < BACKGROUND_MAX
             {
-                self.account.background.insert(room_id.clone());
+                self.account.background.insert(room_id.into());
                 let history = if *group && former.is_some() { GROUP_HISTORY } else { 0 };
-                self.errands.push(Errand::Join(room_id.clone(), history));
+                self.errands.push(Errand::Join(room_id.into(), history));
             }
         }
         for room in former.iter().flat_map(|it| it.keys()).filter(|room| was_followed(room)) {
             let is_followed = self.account.room(room).is_some_and(|it| it.followed);
             if !is_followed && self.room() != Some(room) {
                 self.forget(room);
-                self.errands.push(Errand::Leave(room.clone()));
+                self.errands.push(Errand::Leave(room.into()));
             }
         }
     }
@@ -190,7 +197,7 @@ impl Window {
     /// `* your rooms: dev (3 new, 1 mention), plans`. Empty if the open room is the only one.
     fn rooms_line(&self, rooms: &[ListedRoom]) -> String {
         let others = rooms.iter().filter(|room| self.room() != Some(&room.room_id));
-        let told = others.filter(|room| room.unread > 0 || partners(&room.room_id).is_none());
+        let told = others.filter(|room| room.unread > 0 || room.room_id.partners().is_none());
         let told = told.map(|room| {
             let new = room.unread.saturating_add(replies(room));
             let new = (new > 0 && room.notify != Notify::Nothing).then(|| format!("{new} new"));
@@ -263,7 +270,7 @@ impl Window {
             );
         }
         if !item.is_read {
-            self.account.invitations.insert(room.clone(), item.ms);
+            self.account.invitations.insert(room.into(), item.ms);
         }
         let by = if by.is_empty() { "an operator".into() } else { self.people.called(by) };
         format!("* {by} invited you to {title}: {} opens it\n", self.way_to(room))
@@ -272,7 +279,7 @@ impl Window {
     /// The other members of `room`, if it is a conversation or a group.
     pub(super) fn others_in<'a>(&'a self, room: &'a str) -> Option<Vec<&'a str>> {
         let group = self.account.room(room).filter(|room| room.group);
-        let members = group.map(|group| group.invited.iter().map(String::as_str));
+        let members = group.map(|group| group.invited.iter().map(UserId::as_str));
         let others = members.map(|members| members.filter(|it| *it != self.username).collect());
         others.or_else(|| partner(room, &self.username).map(|other| vec![other]))
     }

@@ -6,6 +6,7 @@ use super::listing::{Listing, Progress};
 use super::{NAMES_MAX, Window};
 use crate::cli::args::user::RESTRICTED;
 use crate::cli::render::{columns, plain};
+use crate::domain::UserId;
 use crate::domain::ids::Name;
 use crate::domain::mentions::{CHANNEL, HERE, exact, shown_mentions};
 use crate::domain::shown_names::{ShownNames, key_of};
@@ -22,13 +23,13 @@ const OFFERED_MAX: usize = 10;
 /// The users who have appeared, and the accounts.
 #[derive(Debug, Default)]
 pub(super) struct Directory {
-    met: BTreeSet<String>,
+    met: BTreeSet<UserId>,
     /// The display name of each account; empty if it has none.
-    accounts: BTreeMap<String, String>,
+    accounts: BTreeMap<UserId, String>,
     shown: ShownNames,
     pub(super) listing: Listing<Person>,
     /// For a guest, who may not list the accounts: the names that are still to be asked for.
-    unasked: Option<Vec<String>>,
+    unasked: Option<Vec<UserId>>,
     /// Whether a server has answered, so that the cluster has the features for teams.
     pub(super) is_answered: bool,
 }
@@ -41,7 +42,7 @@ impl Directory {
     }
 
     /// All known user names.
-    pub(super) fn names(&self) -> BTreeSet<&String> {
+    pub(super) fn names(&self) -> BTreeSet<&UserId> {
         self.met.iter().chain(self.accounts.keys()).collect()
     }
 
@@ -84,7 +85,7 @@ impl Directory {
     }
 
     /// The mentions in `text` that call for `user`.
-    pub(super) fn mentions_of(&self, user: &str, text: &str) -> Vec<String> {
+    pub(super) fn mentions_of(&self, user: &str, text: &str) -> Vec<UserId> {
         let is_user = |name: &str| name == user || self.is_user(name);
         let mut names = shown_mentions(text, is_user, |rest| {
             let name = self.shown.leading(rest, is_user)?;
@@ -99,7 +100,7 @@ impl Directory {
     pub(super) fn complete_mention(&self, typed: &str) -> Option<(usize, Vec<String>)> {
         let (before, begun) = typed.rsplit_once('@').filter(|_| self.is_answered)?;
         let (name, key) = (begun.to_lowercase(), folded(&key_of(begun)));
-        let is_shown = |user: &String| {
+        let is_shown = |user: &UserId| {
             let all = self.accounts.get(user).map(|shown| spellings(&key_of(shown)));
             all.iter().flatten().any(|spelling| spelling.starts_with(&key))
         };
@@ -120,7 +121,7 @@ impl Directory {
     }
 }
 
-fn request(names: Option<Vec<String>>, after: Option<String>) -> Message<Request> {
+fn request(names: Option<Vec<UserId>>, after: Option<String>) -> Message<Request> {
     Request::People(PeopleRequest { names, after }).into()
 }
 
@@ -134,8 +135,9 @@ impl Window {
         };
         let (rest, first) = (&bare[name.len()..], name.split(' ').next().map(str::to_lowercase));
         let rival = first.filter(|it| rest.starts_with(' ') && people.is_user(it));
-        let users: BTreeSet<_> = people.shown.bearers(name).cloned().chain(rival).collect();
-        Ok(only(name, Vec::from_iter(users))?.unwrap_or_default() + rest)
+        let users: BTreeSet<_> =
+            people.shown.bearers(name).cloned().chain(rival.map(UserId::from)).collect();
+        Ok(only(name, Vec::from_iter(users))?.map_or_default(String::from) + rest)
     }
 
     /// [`with_user_name`](Self::with_user_name) for a name that a free text follows. That text could be the mistyped rest of another
@@ -150,7 +152,7 @@ impl Window {
         let user = user.trim_start_matches('@').to_lowercase();
         let typed = words.strip_suffix(text).unwrap_or(words).trim_end().trim_start_matches('@');
         // In `carol may I call?`, the second word may be a last name or a part of the text.
-        let is_shown = self.people.accounts.get(&user).is_some_and(|shown| shown == typed);
+        let is_shown = self.people.accounts.get(&*user).is_some_and(|shown| shown == typed);
         if !is_shown && typed.split_once(' ').is_some_and(|(first, _)| first == user) {
             return if words.starts_with('@') {
                 Ok(words.into())
@@ -193,7 +195,9 @@ impl Window {
             Err(_) if asked.names.is_some() => {}
             Err(reason) => {
                 people.listing.refused();
-                people.unasked = Some(people.met.iter().chain([&self.username]).cloned().collect());
+                people.unasked = Some(
+                    people.met.iter().chain([&UserId::from(&self.username)]).cloned().collect(),
+                );
                 if people.listing.shows() {
                     return self.remark(&reason);
                 }
@@ -214,7 +218,7 @@ fn table(people: &[Person]) -> String {
         let role = if person.restricted { RESTRICTED.into() } else { role };
         let online = if person.online { "online" } else { "" };
         [
-            person.name.clone(),
+            person.name.to_string(),
             person.display_name.clone(),
             role,
             online.into(),

@@ -4,6 +4,7 @@ use super::typing::Pace;
 use super::{Errand, Window};
 use crate::cli::render::formatted;
 use crate::client::answer::{Answer, Notice};
+use crate::domain::UserId;
 use crate::protocol::content::quotation::Quotation;
 use crate::protocol::content::reach::ReachRequest;
 use crate::protocol::content::{FilePath, Follow, Notify};
@@ -140,9 +141,9 @@ impl Window {
             Answer::Created(group, room) if self.awaited.is_creating => {
                 if let (Some(group), Ok(room)) = (group, &room) {
                     let members = group.members.into_iter().map(String::from);
-                    self.account.add_group(room, members.collect());
+                    self.account.add_group(room, members.map(UserId::from).collect());
                 }
-                self.awaited.created = Some(room.map_err(refusal));
+                self.awaited.created = Some(room.map(String::from).map_err(refusal));
                 String::new()
             }
             Answer::Created(_, room) => room.map(|_| self.remark("done"))?,

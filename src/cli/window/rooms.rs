@@ -3,6 +3,7 @@
 use super::{Errand, NAMES_MAX, Window};
 use crate::cli::render::columns;
 use crate::client::Question;
+use crate::domain::UserId;
 use crate::protocol::Request;
 use crate::protocol::content::membership::Listing;
 use crate::protocol::content::{People, RoomList};
@@ -38,7 +39,7 @@ impl Window {
         };
         next.into_iter().for_each(|after| self.ask_page(Request::Directory, "", after));
         let free = NAMES_MAX.saturating_sub(self.listed.len());
-        self.listed.extend(rooms.iter().take(free).map(|room| room.room_id.clone()));
+        self.listed.extend(rooms.iter().take(free).map(|room| room.room_id.to_string()));
         let rows = rooms.into_iter().map(|room| {
             let note = match room.writers.as_deref() {
                 Some("nobody") => "archived",
@@ -46,7 +47,13 @@ impl Window {
                 _ if room.default => "default",
                 _ => "",
             };
-            [room.room_id, room.title, room.members.to_string(), note.into(), room.description]
+            [
+                room.room_id.into(),
+                room.title,
+                room.members.to_string(),
+                note.into(),
+                room.description,
+            ]
         });
         let titles = ["ROOM", "TITLE", "MEMBERS", "", "DESCRIPTION"].map(String::from);
         columns(&[titles].into_iter().chain(rows).collect::<Vec<_>>())
@@ -55,7 +62,7 @@ impl Window {
     /// Handles a page of the members of `room`.
     pub(super) fn on_roster(&mut self, room: &str, page: People) -> String {
         page.next.into_iter().for_each(|after| self.ask_page(Request::Roster, room, after));
-        let names: Vec<String> = page.people.into_iter().map(|it| it.name).collect();
+        let names: Vec<UserId> = page.people.into_iter().map(|it| it.name).collect();
         if names.is_empty() {
             return String::new();
         }

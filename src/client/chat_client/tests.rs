@@ -263,7 +263,7 @@ fn a_heartbeat_is_answered_over_the_wire_and_questions_too() {
     alice.receive_message(Envelope::typed("HEARTBEAT", "n1"));
     alice.ask(Question::Members("lobby".into()));
     let told = until(&alice, |event| matches!(event, ClientEvent::Members { .. }));
-    let names = vec!["alice".to_string()];
+    let names = vec!["alice".into()];
     assert_eq!(
         told.last(),
         Some(&ClientEvent::Members {

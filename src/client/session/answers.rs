@@ -68,8 +68,8 @@ impl Session {
     }
 
     fn on_notice(&self, msg: &Message<Event>, event: fn(String, String) -> ClientEvent) -> Effects {
-        let is_joined = self.rooms.contains_key(&msg.room_id);
-        Effects::tell(is_joined.then(|| event(msg.room_id.clone(), msg.sender_id.clone())))
+        let is_joined = self.rooms.contains_key(&*msg.room_id);
+        Effects::tell(is_joined.then(|| event(msg.room_id.to_string(), msg.sender_id.to_string())))
     }
 
     fn on_chat(&mut self, msg: &Message<Event>, post: &Post) -> Effects {

@@ -9,6 +9,7 @@ use super::{Effects, Purpose, Session};
 use crate::client::change::Change;
 use crate::client::event::{ClientEvent, Delivery};
 use crate::client::status_query::restricted;
+use crate::domain::UserId;
 use crate::protocol::content::webhook::Listed;
 use crate::protocol::content::{
     AccountContent, ClusterStatus, Deletion, HistoryPage, HistoryRequest, HistoryStart, Position,
@@ -113,16 +114,16 @@ impl Session {
     pub(super) fn on_deleted(&mut self, msg: &Message<Event>) -> Effects {
         let Some(view) = self.view_of(&msg.room_id) else { return Effects::default() };
         view.deleted(msg);
-        let (room, name) = (msg.room_id.clone(), msg.sender_id.clone());
+        let (room, name) = (msg.room_id.to_string(), msg.sender_id.to_string());
         Effects::tell([ClientEvent::Deleted { room, message_id: msg.message_id.clone(), name }])
     }
 
     /// Handles the `change` that the sender of `msg` made, who may be this user.
     pub(super) fn on_change<C>(&mut self, msg: &Message<C>, change: Change) -> Effects {
-        if let Some(view) = self.rooms.get_mut(&msg.room_id) {
+        if let Some(view) = self.rooms.get_mut(&*msg.room_id) {
             view.moved_to(msg.position.as_ref());
         }
-        let (room, name) = (msg.room_id.clone(), msg.sender_id.clone());
+        let (room, name) = (msg.room_id.to_string(), msg.sender_id.to_string());
         if let Change::Rename(Rename { name: new }) = &change
             && name == self.username
         {
@@ -222,8 +223,8 @@ impl Session {
         let index = msg.seq.filter(|_| self.has_notices()).map(Position::Sequence);
         Delivery {
             message_id: msg.message_id.clone(),
-            room: msg.room_id.clone(),
-            sender: msg.sender_id.clone(),
+            room: msg.room_id.to_string(),
+            sender: msg.sender_id.to_string(),
             text: post.clone(),
             timestamp: msg.timestamp,
             position: index.or_else(|| msg.position.clone()),
@@ -234,7 +235,7 @@ impl Session {
 }
 
 /// What is known of some members besides their names.
-fn notes_of(room: &RoomStatus) -> BTreeMap<String, String> {
+fn notes_of(room: &RoomStatus) -> BTreeMap<UserId, String> {
     let mut notes = BTreeMap::new();
     for name in &room.members {
         let moderates = room.moderators.contains(name).then(|| "moderator".to_string());

@@ -95,7 +95,7 @@ impl Session {
     /// Sends `request` with a new id, now or on the next connection. Returns the id.
     pub(crate) fn send_request(&mut self, request: Message<Request>) -> (String, Effects) {
         let id = self.next_request_id();
-        let request = Message { sender_id: self.username.clone(), ..request.with_id(&id) };
+        let request = Message { sender_id: self.username.as_str().into(), ..request.with_id(&id) };
         if matches!(request.content, Request::Typing(_)) {
             // It has no answer, and would be wrong later. With an id, its refusal does not end the session.
             return (id, Effects::send(self.is_ready(&request.room_id).then_some(request)));

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use crate::domain::UserId;
 use crate::protocol::content::{JoinRoom, Position};
 use crate::protocol::{Event, Message};
 
@@ -10,7 +11,7 @@ use crate::protocol::{Event, Message};
 pub(crate) const SHOWN_MAX: usize = 10_000;
 
 /// The sender and the id of a message: the part of the duplicate key that a client can see.
-type ShownKey = (String, String);
+type ShownKey = (UserId, String);
 
 /// A room that the user has joined or wants to join.
 #[derive(Debug, Default)]

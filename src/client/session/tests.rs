@@ -8,6 +8,7 @@ mod search;
 
 use super::*;
 use crate::client::event::Delivery;
+use crate::domain::UserId;
 use crate::protocol::content::{
     ClusterStatus, JoinRoom, Joined, Position, RoomStatus, ServerAddress, Welcome,
 };
@@ -407,7 +408,7 @@ fn questions_are_answered_and_survive_a_reconnect() {
         ..ClusterStatus::default()
     };
     let answer = Envelope::typed("STATUS", "n1").with_id(&it.message_id).with_content(&status);
-    let names = ["alice", "bob"].map(String::from).to_vec();
+    let names = ["alice", "bob"].map(UserId::from).to_vec();
     let members =
         ClientEvent::Members { room: "lobby".into(), names, notes: BTreeMap::new(), more: 0 };
     assert_eq!(play.receive(&answer).events, [members]);

@@ -8,7 +8,7 @@
 //!
 //! No [`Name`] contains a `+`, so no ordinary room has such a name.
 
-use super::Name;
+use super::{Name, RoomId};
 
 /// The name of the conversation between two users: both names in order, joined by `+`.
 ///
@@ -18,8 +18,8 @@ use super::Name;
 /// assert_eq!(partners("alice+bob"), Some(("alice", "bob")));
 /// assert_eq!(partners("lobby"), None);
 /// ```
-pub fn conversation(one: &str, other: &str) -> String {
-    format!("{}+{}", one.min(other), one.max(other))
+pub fn conversation(one: &str, other: &str) -> RoomId {
+    format!("{}+{}", one.min(other), one.max(other)).into()
 }
 
 /// The two users of the conversation `room_id`. `None` if that is an ordinary room.

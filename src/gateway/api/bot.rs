@@ -115,14 +115,16 @@ impl<'a> Client<'a> {
         // Later JWTs of the account may have displaced this one.
         let known = self.owner.take().filter(|(id, _)| *id == token.id() && jwt.is_none());
         let known = known.map(|(_, name)| name);
-        let name = if let Some(name) = known.or_else(|| self.server.owner_of(token.id())) {
+        let name = if let Some(name) =
+            known.or_else(|| self.server.owner_of(token.id()).map(String::from))
+        {
             name
         } else {
             match &jwt {
                 Some(jwt) => self.sign_on(jwt)?,
                 None => self.await_accounts(&token)?,
             }
-            self.server.owner_of(token.id()).ok_or_else(ApiError::invalid_token)?
+            self.server.owner_of(token.id()).ok_or_else(ApiError::invalid_token)?.into()
         };
         self.owner = Some((token.id(), name.clone()));
         let salt = jwt.and_then(|_| self.server.salt_of(&name));

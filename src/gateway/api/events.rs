@@ -21,6 +21,7 @@ use super::feed::{Command, Feed};
 use super::positions::Positions;
 use super::rooms::entry_to;
 use super::{Answer, ApiError, view};
+use crate::domain::RoomId;
 use crate::domain::ids::partners;
 use crate::gateway::web::REQUEST_TIMEOUT;
 use crate::gateway::web::response::Response;
@@ -42,7 +43,7 @@ struct Stream<'a> {
     /// Whether the stream follows a list of rooms, which may be empty.
     has_list: bool,
     /// Otherwise: the account's rooms, from the first page on.
-    memberships: Option<BTreeSet<String>>,
+    memberships: Option<BTreeSet<RoomId>>,
     is_chunked: bool,
     written_at: Instant,
 }
@@ -86,13 +87,13 @@ impl Stream<'_> {
 
     /// The first events of a stream that begins at `start`. If the log was restored, they keep the `former` id until the reader is told of all gaps.
     fn opening(&self, user: &str, start: &Positions, former: Option<&Positions>) -> String {
-        let own = self.memberships.iter().flatten().map(|room| (room, start.others));
-        let listed = start.rooms.iter().map(|(room, after)| (room, *after));
+        let own = self.memberships.iter().flatten().map(|room| (room.as_str(), start.others));
+        let listed = start.rooms.iter().map(|(room, after)| (room.as_str(), *after));
         let rooms: Vec<_> = own.chain(listed).collect();
         let ready = json!({ "user": user, "rooms": rooms.iter().map(|(room, _)| room).collect::<Vec<_>>() });
         let Some(former) = former else { return event("ready", &ready, start) };
         let gap =
-            |room: Option<&String>, after| json!({ "room": room, "until": 0, "restored": after });
+            |room: Option<&str>, after| json!({ "room": room, "until": 0, "restored": after });
         let mut text = event("ready", &ready, former);
         for (room, after) in rooms {
             text += &event("gap", &gap(Some(room), after), former);
@@ -125,7 +126,9 @@ impl Stream<'_> {
             let reason = format!("a moderator has removed this account from {room}");
             return Err(ApiError::new("NOT_ALLOWED", reason));
         }
-        let rooms = self.has_list.then(|| self.positions.rooms.clone());
+        let rooms = self.has_list.then(|| {
+            self.positions.rooms.iter().map(|(room, after)| (room.into(), *after)).collect()
+        });
         let page =
             feed.read(EventsRequest { after: Some(self.positions.others), rooms, joins: false })?;
         let mut text = page.map_or_default(|page| self.events_of(page));

@@ -12,6 +12,7 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::ApiError;
 use super::bot::{Bot, Client, content_of, new_id};
+use crate::domain::RoomId;
 use crate::protocol::content::Wishes;
 use crate::protocol::content::bots::{CommandStep, EventPage, EventsRequest};
 use crate::protocol::content::controls::Control;
@@ -38,7 +39,7 @@ pub(super) struct Pending {
     has_events: bool,
     commands: Vec<Command>,
     /// A joined room from which a moderator has removed the account.
-    lost_room: Option<String>,
+    lost_room: Option<RoomId>,
     /// Whether the server is about to stop.
     must_end: bool,
     /// Present while the thread waits. So the pipe never has more than one byte, and a write cannot block.
@@ -148,7 +149,7 @@ impl<'a, 'b> Feed<'a, 'b> {
         self.with_news(|news| news.must_end)
     }
 
-    pub(super) fn take_lost_room(&mut self) -> Option<String> {
+    pub(super) fn take_lost_room(&mut self) -> Option<RoomId> {
         self.with_news(|news| news.lost_room.take())
     }
 

@@ -16,7 +16,7 @@ use super::bot::Bot;
 use super::call::Call;
 use super::{Answer, ApiError, form, mentions, slack_ids};
 use crate::domain::Token;
-use crate::domain::input::json::{self, BODY_VALUES_MAX};
+use crate::domain::input::json;
 use crate::domain::mentions::exact::without_marks;
 use crate::domain::shown_names::key_of;
 use crate::gateway::slack_text;
@@ -159,7 +159,7 @@ fn text_in(encoding: &'static Encoding, bytes: &[u8]) -> Result<String, ApiError
 
 /// The object in `json`. Scripts write it by hand, so it may be JSON5.
 fn parse(json: &str) -> Result<Value, ApiError> {
-    match json::parse_json5(json.as_bytes(), BODY_VALUES_MAX) {
+    match json::parse_json5(json.as_bytes()) {
         Ok(object @ Value::Object(_)) => Ok(object),
         Ok(_) => Err(ApiError::invalid("the payload is no object")),
         Err(error) => {

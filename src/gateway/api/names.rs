@@ -3,6 +3,7 @@
 
 use super::bot::Bot;
 use super::{ApiError, slack_ids};
+use crate::domain::RoomId;
 use crate::domain::ids::{Name, conversation, partner};
 use crate::domain::input::name::ID_MARK;
 use crate::domain::shown_names::key_of;
@@ -35,9 +36,9 @@ impl Bot<'_, '_> {
             (_, Some(other)) => {
                 self.resolve(Sought::Person, other)?.map(|it| conversation(&own, &it))
             }
-            _ => self.resolve(Sought::Room, text)?,
+            _ => self.resolve(Sought::Room, text)?.map(RoomId::from),
         };
-        found.map_or(id, Ok)
+        found.map_or(id, |room_id| Ok(room_id.into()))
     }
 
     /// The room that people know as `name` now. Its id does not count, because a rename frees a name in Slack.
@@ -95,7 +96,7 @@ pub(super) fn name_of(text: &str) -> Result<String, ApiError> {
 /// The id that `text` spells for `user`: `lobby`, or a conversation as `@bob` or `bob+ci`.
 pub(super) fn id_in(text: &str, user: &str) -> Result<String, ApiError> {
     match text.strip_prefix('@').map(|other| (user, other)).or_else(|| text.split_once('+')) {
-        Some((one, other)) => Ok(conversation(&name_of(one)?, &name_of(other)?)),
+        Some((one, other)) => Ok(conversation(&name_of(one)?, &name_of(other)?).into()),
         None => name_of(text),
     }
 }

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::bot::Bot;
 use super::call::Call;
 use super::{Answer, ApiError, json};
+use crate::domain::UserId;
 use crate::protocol::Request;
 use crate::protocol::content::membership::Listing;
 use crate::protocol::content::resolve::Sought;
@@ -14,7 +15,8 @@ impl Bot<'_, '_> {
     /// The account with this user name or display name.
     pub(super) fn person(&mut self, text: &str) -> Result<Person, ApiError> {
         let name = self.resolve(Sought::Person, text.strip_prefix('@').unwrap_or(text))?;
-        let asked = PeopleRequest { names: Some(Vec::from_iter(name)), after: None };
+        let asked =
+            PeopleRequest { names: Some(Vec::from_iter(name.map(UserId::from))), after: None };
         let mut found: People = self.fetch(Request::People(asked))?;
         found.people.pop().ok_or_else(|| ApiError::new("UNKNOWN_USER", "there is no such account"))
     }

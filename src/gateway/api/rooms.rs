@@ -45,7 +45,8 @@ pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
     let directory: RoomList = bot.fetch(Request::Directory(asked))?;
     // STATUS leaves out a room without messages and connections.
     let lasting = directory.rooms.iter().filter(|it| it.members > 0 || !it.title.is_empty());
-    let on_page = lasting.filter(|it| status.next.as_ref().is_none_or(|last| it.room_id <= *last));
+    let on_page =
+        lasting.filter(|it| status.next.as_ref().is_none_or(|last| *it.room_id <= **last));
     status.rooms.extend(
         on_page.map(|it| RoomStatus { room_id: it.room_id.clone(), ..RoomStatus::default() }),
     );
@@ -71,7 +72,7 @@ pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
 fn view(room: &RoomStatus, about: &ListedRoom) -> Value {
     json!({
         "name": room.room_id,
-        "title": if about.title.is_empty() { &room.room_id } else { &about.title },
+        "title": if about.title.is_empty() { room.room_id.as_str() } else { &about.title },
         "description": about.description,
         "topic": room.topic.as_ref().map(|topic| &topic.text),
         "messages": room.messages,

@@ -63,7 +63,7 @@ pub(super) fn names_of(server: &dyn Server, ids: BTreeSet<SlackId>) -> Imported 
 /// The room, or the conversation of the user `own`, that the id of a channel or of a user means.
 pub(super) fn destination_of(server: &dyn Server, id: &str, own: &str) -> Option<String> {
     let name_of = |id: SlackId| names_of(server, [id].into()).into_values().next();
-    let with = |other: String| conversation(own, &other);
+    let with = |other: String| conversation(own, &other).into();
     match id.chars().next()? {
         'D' => name_in(id, 'D').map(with),
         'U' | 'W' => name_of(SlackId::User(id.into())).map(with),

@@ -16,7 +16,7 @@ pub(super) fn message(msg: &Message, details: Option<&Update>) -> Value {
     let (said, none) = (msg.post(), Update::default());
     let details = details.unwrap_or(&none);
     let context = details.context.clone().unwrap_or_default();
-    let mentions = [context.mentions, context.groups].concat();
+    let mentions: Vec<&str> = context.mentioned().collect();
     let kind = match said.kind() {
         TextKind::Words => "text",
         TextKind::Action => "action",

@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use super::Line;
 use super::registration::{name_of, word};
 use super::session::{Halt, Session, content_of};
-use crate::domain::Index;
 use crate::domain::ids::Name;
+use crate::domain::{Index, RoomId};
 use crate::protocol::content::{
     Create, Follow, InboxPage, InboxRequest, Invite, JoinRoom, ListedRoom, Reason, RoomList,
     StatusRequest,
@@ -32,7 +32,7 @@ pub(super) struct Account {
     /// The newest item of the inbox that was looked at.
     inbox_seen: Index,
     /// The groups that were listed. `None` before the first list.
-    groups: Option<BTreeSet<String>>,
+    groups: Option<BTreeSet<RoomId>>,
 }
 
 impl Account {

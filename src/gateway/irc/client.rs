@@ -10,6 +10,7 @@ use super::capabilities::Capabilities;
 use super::render::Names;
 use super::reply::Reply;
 
+use crate::domain::UserId;
 use crate::network::frames::Blocks;
 use crate::network::translator::{Translated, Translator};
 use crate::protocol::content::{Cause, Update};
@@ -34,7 +35,7 @@ pub(super) struct Client {
 struct State {
     capabilities: Capabilities,
     /// The client's user. `None` before registration: then the client is told nothing but answers.
-    user: Option<String>,
+    user: Option<UserId>,
     /// The id of the request whose answer the session waits for, and the notices that came for it.
     asked: Option<(String, Vec<Message<Event>>)>,
     /// Which UPDATEs belong to that request. They have the id of their message, not of the request.
@@ -113,7 +114,7 @@ impl Client {
 
     /// Sets the client's user, whose nick is `nick`. From now on the client is told about others.
     pub(super) fn set_user(&self, nick: &str) {
-        self.state.lock().user = Some(nick.to_ascii_lowercase());
+        self.state.lock().user = Some(nick.to_ascii_lowercase().into());
     }
 
     /// Call before the request `id` is sent.

@@ -15,7 +15,7 @@ impl Session<'_> {
         let name: Name = target.strip_prefix('#').unwrap_or(target).parse().ok()?;
         let is_channel = target.starts_with('#');
         let conversation = || conversation(&self.nick.to_ascii_lowercase(), &name);
-        Some(if is_channel { name.to_string() } else { conversation() })
+        Some(if is_channel { name.to_string() } else { conversation().into() })
     }
 
     /// Collects a message to one target, which need not wait for others. False if `line` is something else.

@@ -9,6 +9,7 @@
 use super::Line;
 use super::registration::word;
 use super::session::{Halt, Session};
+use crate::domain::UserId;
 use crate::domain::ids::Name;
 use crate::protocol::content::{Mode, ModeChange, RoomStatus, Rule};
 use crate::protocol::{Code, Request};
@@ -89,7 +90,7 @@ impl Session<'_> {
         let channel = format!("#{room_id}");
         let user = param.parse::<Name>();
         if let ('o' | 'v', Ok(name)) = (mode, &user)
-            && !status.members.contains(&name.to_string())
+            && !status.members.contains(&UserId::from(name))
             && status.more_members == 0
             && self.user(name)?.is_some()
         {

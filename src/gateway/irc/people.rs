@@ -2,6 +2,7 @@
 
 use super::reply::Reply;
 use super::session::{Halt, Session, content_of};
+use crate::domain::UserId;
 use crate::protocol::Request;
 use crate::protocol::content::{People, PeopleRequest, Person, UserStatus};
 
@@ -12,7 +13,7 @@ const NAMED_MAX: usize = 1000;
 
 impl Session<'_> {
     /// The accounts among `names`.
-    fn people(&mut self, names: &[String]) -> Result<Vec<Person>, Halt> {
+    fn people(&mut self, names: &[UserId]) -> Result<Vec<Person>, Halt> {
         let mut people = Vec::new();
         for names in names.chunks(ASKED_MAX) {
             let asked = PeopleRequest { names: Some(names.into()), after: None };
@@ -25,7 +26,7 @@ impl Session<'_> {
     /// `users`, with their display names as their real names.
     pub(super) fn named(&mut self, mut users: Vec<UserStatus>) -> Result<Vec<UserStatus>, Halt> {
         let accounts = users.iter().filter(|user| user.logged_in && self.has_log());
-        let accounts: Vec<String> = accounts.map(|user| user.name.clone()).collect();
+        let accounts: Vec<UserId> = accounts.map(|user| user.name.clone()).collect();
         for Person { name, display_name, .. } in self.people(&accounts)? {
             for user in users.iter_mut().filter(|it| it.name == name && !display_name.is_empty()) {
                 user.profile.real_name.clone_from(&display_name);
@@ -39,10 +40,10 @@ impl Session<'_> {
 
     /// Tells the client which of the display names that it knows have changed.
     pub(super) fn tell_display_names(&mut self) -> Result<(), Halt> {
-        let known: Vec<String> = self.display_names.keys().cloned().collect();
+        let known: Vec<UserId> = self.display_names.keys().cloned().collect();
         for Person { name, display_name, .. } in self.people(&known)? {
             if self.display_names.get(&name) != Some(&display_name) {
-                let shown = if display_name.is_empty() { &name } else { &display_name };
+                let shown = if display_name.is_empty() { name.as_str() } else { &display_name };
                 self.others
                     .push(Reply::new(format!(":{} SETNAME :{shown}", self.names.source(&name))));
                 self.display_names.insert(name, display_name);

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 
-use crate::domain::Index;
 use crate::domain::formatting::unformatted;
 use crate::domain::mentions::exact;
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::{Event, Message, Post};
 
 /// How many messages are remembered.
@@ -23,8 +23,8 @@ pub(super) struct Quotes(Mutex<BTreeMap<Index, Quote>>);
 
 #[derive(Debug)]
 struct Quote {
-    room: String,
-    sender: String,
+    room: RoomId,
+    sender: UserId,
     words: Words,
     /// The words before the last edit.
     former: Words,

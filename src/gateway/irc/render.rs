@@ -12,7 +12,7 @@ use super::quotations::ping_after;
 use super::quotes::Quotes;
 use super::reply::{Reply, time_text};
 use super::split::split;
-use crate::domain::ids::{Name, partner, partners};
+use crate::domain::ids::{Name, partner};
 use crate::protocol::content::{
     Away, Entrant, Kick, Leave, Mode, Position, ReadPosition, Rename, TopicChange, Users,
 };
@@ -150,7 +150,8 @@ impl Names {
                 let Entrant { logged_in, real_name } = entrant.clone().unwrap_or_default();
                 let account =
                     if logged_in { msg.sender_id.to_ascii_lowercase() } else { "*".into() };
-                let real_name = if real_name.is_empty() { &msg.sender_id } else { &real_name };
+                let real_name =
+                    if real_name.is_empty() { msg.sender_id.as_str() } else { &real_name };
                 format!(":{source} JOIN {room} {account} :{real_name}")
             }
             Event::JoinRoom(_) => format!(":{source} JOIN {room}"),
@@ -167,7 +168,7 @@ impl Names {
                 format!(":{source} MODE {room} {text}")
             }
             Event::Kick(Kick { user, reason }) => {
-                let reason = if reason.is_empty() { &msg.sender_id } else { reason };
+                let reason = if reason.is_empty() { msg.sender_id.as_str() } else { reason };
                 format!(":{source} KICK {room} {user} :{reason}")
             }
             _ => return None,
@@ -278,7 +279,7 @@ fn is_invitation<C>(msg: &Message<C>, text: &str) -> bool {
 /// The channel of the room of `msg`, or the user who receives this private message.
 fn channel<C>(msg: &Message<C>) -> String {
     // An imported conversation may have messages of a bot. Clients show those under their sender, whichever user they name.
-    match partner(&msg.room_id, &msg.sender_id).or_else(|| Some(partners(&msg.room_id)?.0)) {
+    match partner(&msg.room_id, &msg.sender_id).or_else(|| Some(msg.room_id.partners()?.0)) {
         Some(partner) => partner.into(),
         None => format!("#{}", msg.room_id),
     }

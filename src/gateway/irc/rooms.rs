@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::Line;
 use super::registration::word;
 use super::session::{Halt, Session, content_of};
+use crate::domain::UserId;
 use crate::domain::ids::{Name, conversation};
 use crate::protocol::content::{
     ClusterStatus, Entrant, JoinRoom, Joined, Kick, Leave, Mode, ModeChange, RoomStatus, Rule,
@@ -176,7 +177,7 @@ impl Session<'_> {
         self.each_status(room_id, |session, status| {
             let symbol = if status.rules.contains(&Rule::Secret) { '@' } else { '=' };
             let names = status.members.iter().map(|member| {
-                let shown = if has_hosts { &session.names.source(member) } else { member };
+                let shown = if has_hosts { &session.names.source(member) } else { member.as_str() };
                 [prefix_of(status, member, gets_both), shown].concat()
             });
             let names: Vec<String> = names.collect();
@@ -229,10 +230,10 @@ impl Session<'_> {
         };
         let status = self.status_of(&room_id)?.unwrap_or_default();
         let own = self.nick.to_ascii_lowercase();
-        if !status.members.contains(&own) && status.more_members == 0 {
+        if !status.members.contains(&UserId::from(&own)) && status.more_members == 0 {
             return Err(self.refuse("442", format_args!("{channel} :You are not in this channel")));
         }
-        let is_moderator = status.moderators.contains(&own);
+        let is_moderator = status.moderators.contains(&UserId::from(&own));
         if status.rules.contains(&Rule::InviteOnly) && !is_moderator {
             return Err(self.refuse("482", format_args!("{channel} :Only moderators may invite")));
         }

@@ -15,6 +15,7 @@ use super::registration::{Registration, word};
 use super::render::{Names, PEOPLE_CHANGED, ROOMS_CHANGED};
 use super::reply::{Reply, list};
 use super::{LINE_BYTES_MAX, Line, Link, is_too_long};
+use crate::domain::UserId;
 use crate::domain::checked::check_numbers;
 use crate::network::Batch;
 use crate::protocol::content::{ClientHeartbeat, Leave};
@@ -67,7 +68,7 @@ pub(super) struct Session<'a> {
     pub(super) others: Vec<Reply>,
     batches: u64,
     /// The users of whose coming and going the client is told.
-    pub(super) monitored: Vec<String>,
+    pub(super) monitored: Vec<UserId>,
     /// The room of the last marker that the client has set, and its time.
     pub(super) last_read: Option<(String, u64)>,
     /// What the user has missed while no client was connected.
@@ -75,7 +76,7 @@ pub(super) struct Session<'a> {
     /// `None` for a guest, and in the design `ring`.
     pub(super) account: Option<Account>,
     /// The display names that a client with `setname` was told, by user.
-    pub(super) display_names: BTreeMap<String, String>,
+    pub(super) display_names: BTreeMap<UserId, String>,
     /// Why the session ends.
     reason: String,
 }

@@ -5,6 +5,7 @@ use super::modes::MODES_MAX;
 use super::registration::{name_of, word};
 use super::rooms::prefix_of;
 use super::session::{Halt, Session, content_of};
+use crate::domain::UserId;
 use crate::domain::formatting::unformatted;
 use crate::domain::ids::Name;
 use crate::protocol::content::{
@@ -32,7 +33,7 @@ impl Session<'_> {
     }
 
     /// The connected users among the first hundred of `names`.
-    pub(super) fn users(&mut self, names: Vec<String>) -> Result<Vec<UserStatus>, Halt> {
+    pub(super) fn users(&mut self, names: Vec<UserId>) -> Result<Vec<UserStatus>, Halt> {
         let request = UsersRequest { names: Some(names), ..UsersRequest::default() };
         Ok(self.ask_users(request)?.users)
     }
@@ -75,7 +76,7 @@ impl Session<'_> {
                 Err(error) if error.code == Code::InvalidField => {
                     return Err(self.fail("SETNAME", "INVALID_REALNAME", "", &error.reason));
                 }
-                _ => drop(self.display_names.remove(&self.nick.to_ascii_lowercase())),
+                _ => drop(self.display_names.remove(&*self.nick.to_ascii_lowercase())),
             }
         }
         self.change_profile(|profile| profile.real_name = changed.real_name)
@@ -162,7 +163,7 @@ impl Session<'_> {
     }
 
     pub(super) fn user(&mut self, name: &str) -> Result<Option<UserStatus>, Halt> {
-        Ok(self.users(vec![name.to_ascii_lowercase()])?.pop())
+        Ok(self.users(vec![name.to_ascii_lowercase().into()])?.pop())
     }
 
     /// [`user`](Self::user), with the display name as the real name.
@@ -193,7 +194,7 @@ impl Session<'_> {
         } else {
             let wanted = mask.to_ascii_lowercase();
             let is_search = wanted.contains(['*', '?']);
-            let names = (!is_search).then(|| vec![wanted.clone()]);
+            let names = (!is_search).then(|| vec![UserId::from(&wanted)]);
             let mut request = UsersRequest { names, ..UsersRequest::default() };
             loop {
                 let page = self.ask_users(request.clone())?;
@@ -219,7 +220,7 @@ impl Session<'_> {
     /// Whether the client is in one of the rooms of the user `name`.
     fn shares_room(&mut self, name: &str) -> Result<bool, Halt> {
         let nick = self.nick.to_ascii_lowercase();
-        let users = self.users(vec![nick.clone(), name.into()])?;
+        let users = self.users(vec![nick.as_str().into(), name.into()])?;
         let own = users.iter().find(|user| user.name == nick);
         let mut rooms = users.iter().filter(|user| user.name == name).flat_map(|user| &user.rooms);
         Ok(own.is_some_and(|own| rooms.any(|room| own.rooms.contains(room))))
@@ -304,7 +305,7 @@ impl Session<'_> {
         if nick.is_empty() {
             return Err(self.refuse("431", ":No nickname given"));
         }
-        let names = Some(vec![nick.to_ascii_lowercase()]);
+        let names = Some(vec![nick.to_ascii_lowercase().into()]);
         let former = UsersRequest { names, former: true, ..UsersRequest::default() };
         let mut users = self.ask_users(former)?.users;
         if let Some(most) = line.param(1).parse().ok().filter(|most| *most > 0) {
@@ -322,7 +323,8 @@ impl Session<'_> {
     }
 
     pub(super) fn userhost(&mut self, line: &Line) -> Result<(), Halt> {
-        let names = line.params.iter().take(5).map(|name| name.to_ascii_lowercase()).collect();
+        let names =
+            line.params.iter().take(5).map(|name| name.to_ascii_lowercase().into()).collect();
         let users = self.users(names)?;
         let hosts = users.iter().map(|user| {
             let (shown, login, _) = shown(user);
@@ -336,7 +338,7 @@ impl Session<'_> {
 
     pub(super) fn is_on(&mut self, line: &Line) -> Result<(), Halt> {
         let names = line.params.iter().flat_map(|names| names.split(' '));
-        let users = self.users(names.map(str::to_ascii_lowercase).collect())?;
+        let users = self.users(names.map(|name| name.to_ascii_lowercase().into()).collect())?;
         let names: Vec<&str> = users.iter().map(|user| shown(user).0).collect();
         self.reply_list("303", ":", if names.is_empty() { &[""] } else { &names[..] }, " ");
         Ok(())

@@ -1,6 +1,7 @@
 use serde_json::json;
 
 use super::*;
+use crate::domain::UserId;
 use crate::domain::mentions::{exact, mentions, shown_mentions};
 
 /// The text of a webhook as it is stored while no display name competes with its mentions.
@@ -164,7 +165,7 @@ fn plain_text_of_a_webhook_mentions_nobody() {
         let words: String =
             (0..rng.usize(..9)).map(|_| pieces[rng.usize(..pieces.len())]).collect();
         for payload in with_plain_text(&words) {
-            let (text, li) = (of_webhook(&payload), "li".to_string());
+            let (text, li) = (of_webhook(&payload), UserId::from("li"));
             assert_eq!(mentions(&text), [""; 0], "{payload}");
             let shown = |rest: &str| rest.starts_with("李雷").then_some(("李雷".len(), Some(&li)));
             assert_eq!(shown_mentions(&text, |_| true, shown), [""; 0], "{payload}");

@@ -161,8 +161,10 @@ impl Planner<'_> {
         let ids: BTreeSet<&String> = room.members.iter().collect();
         let names: Vec<_> = ids.into_iter().map(|id| self.name_of_any(id)).collect();
         match &names[..] {
-            [Some(one)] => Some((Readers::Partners, Some(conversation(one, one)))),
-            [Some(one), Some(other)] => Some((Readers::Partners, Some(conversation(one, other)))),
+            [Some(one)] => Some((Readers::Partners, Some(conversation(one, one).into()))),
+            [Some(one), Some(other)] => {
+                Some((Readers::Partners, Some(conversation(one, other).into())))
+            }
             [_, _, _, ..] => Some((Readers::Group, None)),
             _ => None,
         }

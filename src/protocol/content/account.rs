@@ -5,7 +5,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::domain::ids::Name;
-use crate::domain::{SecretText, TokenId};
+use crate::domain::{SecretText, TokenId, UserId};
 
 /// ACCOUNT: a request of an admin or an operator, and its answer. A change is also an entry of the log.
 ///
@@ -142,7 +142,7 @@ pub struct NewToken {
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct AccountStatus {
     /// The user name.
-    pub name: String,
+    pub name: UserId,
     /// What it may do.
     pub role: Role,
     /// Whether logins are refused.

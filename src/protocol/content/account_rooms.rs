@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::is_zero;
-use crate::domain::Index;
 use crate::domain::ids::Name;
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::Message;
 
 /// What an account wants to be told of a room.
@@ -51,7 +51,7 @@ pub(crate) struct RoomList {
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub(crate) struct ListedRoom {
     /// Its name.
-    pub room_id: String,
+    pub room_id: RoomId,
     /// How it is shown; empty for its name.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub title: String,
@@ -112,10 +112,10 @@ pub(crate) struct ListedRoom {
     pub(crate) marked: bool,
     /// The invited accounts: for a group, and in the answer about one room.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub invited: Vec<String>,
+    pub invited: Vec<UserId>,
     /// In the answer about one room: the members who write while it is read-only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) writing: Vec<String>,
+    pub(crate) writing: Vec<UserId>,
     /// Whether the account may read it only as an admin.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) as_admin: bool,
@@ -174,12 +174,12 @@ pub(crate) struct InboxItem {
     /// The index of the message or the invitation.
     pub index: Index,
     /// Its room.
-    pub room_id: String,
+    pub room_id: RoomId,
     /// Why it concerns the account.
     pub reason: Reason,
     /// Its sender; empty for an operator.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub by: String,
+    #[serde(default, skip_serializing_if = "str::is_empty")]
+    pub by: UserId,
     /// Its time, in milliseconds since 1970.
     pub ms: u64,
     /// The time of the edit that has added the mention. Only in the state, under the rules of 0.7.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::extras::Extras;
 use super::import::{Readers, RoomRights};
 use super::{Reaction, Role, Rule};
-use crate::domain::Index;
+use crate::domain::{Index, UserId};
 
 /// The names of its entries.
 pub(crate) const MANIFEST: &str = "roundtable.json";
@@ -80,9 +80,9 @@ pub(crate) struct ArchivedRoom {
     pub(crate) archived: bool,
     pub(crate) read_only: bool,
     pub(crate) default: bool,
-    pub(crate) members: Vec<String>,
-    pub(crate) invited: Vec<String>,
-    pub(crate) moderators: Vec<String>,
+    pub(crate) members: Vec<UserId>,
+    pub(crate) invited: Vec<UserId>,
+    pub(crate) moderators: Vec<UserId>,
     pub(crate) rules: Vec<Rule>,
     pub(crate) rights: Option<RoomRights>,
 }
@@ -112,10 +112,10 @@ pub(crate) struct ArchivedMessage {
     pub(crate) reactions: Vec<Reaction>,
     /// The people for whom this is the first unread message of its room.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) first_unread_of: Vec<String>,
+    pub(crate) first_unread_of: Vec<UserId>,
     /// The people who have it unread in their inboxes, each with the reason.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) unread_in_inbox_of: BTreeMap<String, super::Reason>,
+    pub(crate) unread_in_inbox_of: BTreeMap<UserId, super::Reason>,
     /// If a wrong clock has set `ms`: the time at which it stands among the other messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) counted_ms: Option<u64>,

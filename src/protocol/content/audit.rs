@@ -8,7 +8,7 @@ use std::fmt::Display;
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::act::Act;
-use crate::domain::Index;
+use crate::domain::{Index, RoomId, UserId};
 
 /// AUDIT from an admin or an operator.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,8 +47,8 @@ pub(crate) struct Record {
     /// The log time, in milliseconds since 1970. In the entry of [`Act::ConfirmedTime`], the time that the operator has seen.
     pub(crate) ms: u64,
     /// The user who has acted; empty for an operator.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub(crate) by: String,
+    #[serde(default, skip_serializing_if = "str::is_empty")]
+    pub(crate) by: UserId,
     /// A phrase in which `{user}` and `{room}` stand for the fields of these names.
     pub(crate) act: String,
     /// The key of each [`Act`] in the phrase. Empty before the rules of version 0.9.
@@ -57,10 +57,10 @@ pub(crate) struct Record {
     /// The other values in the phrase, by name. Empty before the rules of version 0.9.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) values: BTreeMap<String, String>,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub(crate) user: String,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub(crate) room: String,
+    #[serde(default, skip_serializing_if = "str::is_empty")]
+    pub(crate) user: UserId,
+    #[serde(default, skip_serializing_if = "str::is_empty")]
+    pub(crate) room: RoomId,
     /// The number of messages that retention has deleted.
     #[serde(default, skip_serializing_if = "super::is_zero")]
     pub(crate) deleted: u64,

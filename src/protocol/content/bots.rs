@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::Update;
 use super::controls::{Click, Control};
 use crate::domain::checked::NUMBER_MAX;
-use crate::domain::{Index, NodeId};
+use crate::domain::{Index, NodeId, RoomId, UserId};
 use crate::protocol::Message;
 
 /// The longest text of a command or of its private reply, in bytes.
@@ -53,19 +53,26 @@ pub(crate) struct Context {
     pub(crate) is_bot: bool,
     /// The users that it mentions, also by their display names, and `channel` and `here`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) mentions: Vec<String>,
+    pub(crate) mentions: Vec<UserId>,
     /// The named groups that it mentions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) groups: Vec<String>,
     /// Each display name after an `@`, as it was typed, with its user unless several have that name.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) display_names: BTreeMap<String, Option<String>>,
+    pub(crate) display_names: BTreeMap<String, Option<UserId>>,
     /// What the message quotes, as one line for this reader.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) quotation: Option<String>,
     /// See [`Panel::source`](super::controls::Panel::source).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) source: Option<String>,
+}
+
+impl Context {
+    /// The users and the groups that the message mentions.
+    pub(crate) fn mentioned(&self) -> impl Iterator<Item = &str> {
+        self.mentions.iter().map(UserId::as_str).chain(self.groups.iter().map(String::as_str))
+    }
 }
 
 /// EVENTS from a client.
@@ -76,7 +83,7 @@ pub(crate) struct EventsRequest {
     pub(crate) after: Option<Index>,
     /// The rooms to read besides the conversations, each after its own index. Default: the account's rooms.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) rooms: Option<BTreeMap<String, Index>>,
+    pub(crate) rooms: Option<BTreeMap<RoomId, Index>>,
     /// Whether the client wants [`Happening::Joined`] for the account's rooms.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) joins: bool,
@@ -95,7 +102,7 @@ pub(crate) struct EventPage {
     pub(crate) has_more: bool,
     pub(crate) log_time: u64,
     /// The account's rooms, unless the request has listed some.
-    pub(crate) rooms: BTreeMap<String, RoomKind>,
+    pub(crate) rooms: BTreeMap<RoomId, RoomKind>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) delivery: Option<DeliveryStatus>,
 }
@@ -113,7 +120,7 @@ pub(crate) enum RoomKind {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Event {
     pub(crate) index: Index,
-    pub(crate) room_id: String,
+    pub(crate) room_id: RoomId,
     pub(crate) what: Happening,
 }
 
@@ -129,7 +136,7 @@ pub(crate) enum Happening {
     /// The entries up to here are no longer stored.
     Gap,
     /// This user has become a member.
-    Joined { user: String, inviter: Option<String> },
+    Joined { user: UserId, inviter: Option<UserId> },
 }
 
 /// DELIVERED. With an index: the account's bot has handled the events up to there. Without one: this session delivers them from now on.
@@ -166,7 +173,7 @@ pub(crate) enum Deliverer {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct BotCommand {
-    pub(crate) bot: String,
+    pub(crate) bot: UserId,
     /// What the command does, for the list of suggestions.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) hint: String,

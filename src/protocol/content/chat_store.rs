@@ -6,7 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::Profile;
 use super::status::is_zero;
-use crate::domain::{ChainHead, SecretText, Term, TokenId};
+use crate::domain::{ChainHead, RoomId, SecretText, Term, TokenId};
 use crate::protocol::Message;
 
 /// DELETE. From a client, and in the log: the client's own message to delete, or any message of a room that it moderates. To members: the message
@@ -94,7 +94,7 @@ pub struct Statistics {
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct RoomStatistics {
     /// The room's name.
-    pub room_id: String,
+    pub room_id: RoomId,
     /// Its messages, without deleted ones.
     pub messages: u64,
     /// The total length of their texts, in bytes.

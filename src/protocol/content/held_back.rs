@@ -2,13 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::domain::UserId;
 use crate::domain::ids::Incarnation;
 
 /// A message that arrived before a message that it causally depends on (design `ring`).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HeldBack {
     /// The user that sent it.
-    pub sender: String,
+    pub sender: UserId,
     /// The incarnation that stamped it.
     pub origin: Incarnation,
     /// Its number among the messages of that incarnation, from 1.

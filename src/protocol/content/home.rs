@@ -9,13 +9,13 @@ use super::is_zero;
 use super::personal::{Section, SectionChange};
 use super::quiet::{QuietHours, QuietWeek};
 use crate::domain::emoji::LOGO;
-use crate::domain::{Index, TokenId};
+use crate::domain::{Index, TokenId, UserId};
 
 /// The longest name of a team.
 pub(crate) const TEAM_BYTES_MAX: usize = 100;
 
 /// The user names in each named group.
-pub(crate) type Groups = BTreeMap<String, BTreeSet<String>>;
+pub(crate) type Groups = BTreeMap<String, BTreeSet<UserId>>;
 
 /// PIN.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -135,7 +135,7 @@ pub(crate) enum TeamChange {
     /// Sets whom `@name` mentions. Without members the group ends.
     Group {
         name: String,
-        members: BTreeSet<String>,
+        members: BTreeSet<UserId>,
     },
     /// The address to which a call appends a random name. An empty one ends calls.
     Meeting {
@@ -192,7 +192,7 @@ pub(crate) struct OpenInvitation {
     pub(crate) used: u32,
     /// The admin who has made it. Version 0.4 has not noted that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) by: Option<String>,
+    pub(crate) by: Option<UserId>,
 }
 
 /// HOME from a client.

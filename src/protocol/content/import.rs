@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::extras::Extras;
 use super::{FileHash, Reaction, Role, Rule, Upload, is_zero};
-use crate::domain::Index;
 use crate::domain::ids::Name;
+use crate::domain::{Index, RoomId, UserId};
 
 /// A request. As an entry of the log it has one item.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -121,7 +121,7 @@ pub(crate) struct Ages {
     /// That of `retain`.
     pub(crate) of_chat: Option<u64>,
     /// Those of `retain-room`.
-    pub(crate) of_rooms: BTreeMap<String, u64>,
+    pub(crate) of_rooms: BTreeMap<RoomId, u64>,
 }
 
 impl Ages {
@@ -314,10 +314,10 @@ pub(crate) struct ImportedPost {
     pub(crate) reactions: Vec<Reaction>,
     /// The accounts for which this is the first unread message of its room.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) first_unread_of: Vec<String>,
+    pub(crate) first_unread_of: Vec<UserId>,
     /// The accounts that have it unread in their inboxes, each with the reason.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) unread_in_inbox_of: Vec<(String, super::Reason)>,
+    pub(crate) unread_in_inbox_of: Vec<(UserId, super::Reason)>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) files: Vec<Index>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -374,7 +374,7 @@ pub(crate) struct Survey {
     pub(crate) posts: BTreeMap<String, u64>,
     /// On the last page: the accounts that are no members.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) roles: BTreeMap<String, Role>,
+    pub(crate) roles: BTreeMap<UserId, Role>,
     /// On the last page: the names of the named groups.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) groups: BTreeSet<String>,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::Index;
+use crate::domain::{Index, RoomId, UserId};
 
 /// ROOM. What is absent stays as it is.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,7 +46,7 @@ pub(crate) struct Listing {
 pub(crate) struct Watched {
     #[serde(default)]
     #[cfg_attr(test, ts(as = "Option<_>", optional))]
-    pub(crate) names: Vec<String>,
+    pub(crate) names: Vec<UserId>,
 }
 
 /// PRESENCE, the answer and the notice.
@@ -54,11 +54,11 @@ pub(crate) struct Watched {
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Hints {
     /// Each with the text of its AWAY, which may be empty.
-    pub(crate) online: BTreeMap<String, String>,
-    pub(crate) offline: Vec<String>,
+    pub(crate) online: BTreeMap<UserId, String>,
+    pub(crate) offline: Vec<UserId>,
     /// The cards of these users. Those that are missing are empty.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) cards: BTreeMap<String, std::sync::Arc<super::home::Card>>,
+    pub(crate) cards: BTreeMap<UserId, std::sync::Arc<super::home::Card>>,
 }
 
 /// RESUME from a client.
@@ -74,5 +74,5 @@ pub(crate) struct Resume {
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct Resumed {
     /// The rooms whose entries the client is sent.
-    pub(crate) rooms: Vec<String>,
+    pub(crate) rooms: Vec<RoomId>,
 }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::reach::Missed;
+use crate::domain::RoomId;
 use crate::protocol::Refusal;
 
 /// A `room` is written like `#plans` or `@bob`. `ends_repeat` says that the message has repeated until now.
@@ -18,7 +19,7 @@ use crate::protocol::Refusal;
 pub(crate) enum Notice {
     /// A scheduled message was refused. `reason` and `values` are those of the refusal's [text](crate::domain::sentence).
     NotSent {
-        room: String,
+        room: RoomId,
         reason: String,
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
         #[cfg_attr(test, ts(type = "Record<string, string | number>"))]
@@ -28,7 +29,7 @@ pub(crate) enum Notice {
     },
     /// The room of a scheduled message was not imported.
     NotImported {
-        room: String,
+        room: RoomId,
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         ends_repeat: bool,
     },
@@ -38,12 +39,12 @@ pub(crate) enum Notice {
         ends_repeat: bool,
     },
     /// A scheduled message was sent, but its mentions have missed somebody.
-    MissedMentions { room: String, missed: Vec<Missed> },
+    MissedMentions { room: RoomId, missed: Vec<Missed> },
 }
 
 impl Notice {
     /// The notice of a message to `room` that has met this `refusal`.
-    pub(crate) fn not_sent(room: String, refusal: Refusal, ends_repeat: bool) -> Self {
+    pub(crate) fn not_sent(room: RoomId, refusal: Refusal, ends_repeat: bool) -> Self {
         let english = (refusal.to_string(), BTreeMap::new());
         let (reason, values) = refusal.text.map_or(english, |text| (text.key, text.values));
         Self::NotSent { room, reason, values, ends_repeat }
@@ -100,7 +101,7 @@ mod tests {
             assert_eq!(post.notice(), Some(&notice));
             assert_eq!(post.without_notice(), plain);
         }
-        let long = Notice::NotImported { room: "x".repeat(3500), ends_repeat: false };
+        let long = Notice::NotImported { room: "x".repeat(3500).into(), ends_repeat: false };
         assert_eq!(Draft::words("a").reminding(Some(&long)).post(), plain);
     }
 }

@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 
 use super::Role;
-use crate::domain::TokenId;
 use crate::domain::ids::Name;
+use crate::domain::{TokenId, UserId};
 
 /// PERSON.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,7 +23,7 @@ pub(crate) struct Naming {
 pub(crate) struct PeopleRequest {
     /// Asks for these accounts only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub names: Option<Vec<String>>,
+    pub names: Option<Vec<UserId>>,
     /// Asks for the accounts after this name: `next` of the previous answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
@@ -37,10 +37,10 @@ pub struct People {
     pub people: Vec<Person>,
     /// On the first page of a ROSTER: some users who are in the room now, and are no members.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub guests: Vec<String>,
+    pub guests: Vec<UserId>,
     /// On that page: the moderators of the room.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub moderators: Vec<String>,
+    pub moderators: Vec<UserId>,
     /// Present if there are more: send it back as `after`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
@@ -53,7 +53,7 @@ pub struct People {
 #[expect(clippy::struct_excessive_bools, reason = "independent fields on the wire")]
 pub struct Person {
     /// The user name.
-    pub name: String,
+    pub name: UserId,
     /// The display name; empty if there is none. Several accounts may have the same.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub display_name: String,

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::quiet::{QuietHours, QuietWeek};
+use crate::domain::RoomId;
 /// The longest status, in bytes.
 pub(crate) const STATUS_BYTES_MAX: usize = 200;
 /// The longest time for which a status with an end lasts.
@@ -36,7 +37,7 @@ pub(crate) struct Section {
     pub(crate) collapsed: bool,
     /// The ids of rooms and conversations. Each is in at most one section.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) rooms: BTreeSet<String>,
+    pub(crate) rooms: BTreeSet<RoomId>,
 }
 
 /// A change of the section `id`. It names only what changes, so two devices do not overwrite each other's changes.
@@ -72,7 +73,7 @@ pub(crate) enum SectionAction {
     Remove,
     /// Moves a room or a conversation into the section. An empty `id` only takes the room out of its present section.
     Put {
-        room_id: String,
+        room_id: RoomId,
     },
 }
 

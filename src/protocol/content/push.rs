@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::{Index, SecretText};
+use crate::domain::{Index, RoomId, SecretText};
 
 /// The longest address in a [`Subscription`], in bytes.
 const ADDRESS_BYTES_MAX: usize = 2048;
@@ -82,7 +82,7 @@ fn host_of(address: &str) -> &str {
 /// What a browser decrypts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(crate) struct Notification {
-    pub(crate) room_id: String,
+    pub(crate) room_id: RoomId,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub(crate) title: String,
     /// The sender and the room, in the language of the account. Empty if the room is private.

@@ -13,9 +13,9 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 
 use super::Update;
-use crate::domain::Index;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::ids::{Name, partners};
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::{Message, Post, Request};
 
 /// The text of a forwarded message without a comment, for clients that show no quotations.
@@ -28,7 +28,7 @@ pub(crate) const FORWARDED: &str = "(forwarded message)";
 #[cfg_attr(test, derive(ts_rs::TS), ts(type = "string"))]
 #[serde(try_from = "String", into = "String")]
 pub(crate) struct Reference {
-    pub(crate) room_id: String,
+    pub(crate) room_id: RoomId,
     /// The time of the message at the site where it was quoted, in milliseconds since 1970.
     pub(crate) ms: u64,
     /// The number of the message at all sites, or 0.
@@ -92,7 +92,7 @@ pub(crate) struct QuotationRequest {
     pub(crate) reference: Option<Reference>,
     /// The room or conversation in which the client wants to post the quotation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) readers_of: Option<String>,
+    pub(crate) readers_of: Option<RoomId>,
 }
 
 impl QuotationRequest {
@@ -140,9 +140,9 @@ pub(crate) enum Quoted {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct QuotedMessage {
-    pub(crate) room_id: String,
+    pub(crate) room_id: RoomId,
     pub(crate) seq: Index,
-    pub(crate) sender_id: String,
+    pub(crate) sender_id: UserId,
     pub(crate) timestamp: u64,
     pub(crate) content: Post,
 }

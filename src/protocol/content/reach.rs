@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::resolve::ResolveRequest;
+use crate::domain::UserId;
 use crate::protocol::{Message, Post, Request};
 
 /// The request.
@@ -30,7 +31,7 @@ impl ReachRequest {
 #[serde(default)]
 pub(crate) struct Reach {
     /// The users who are mentioned by name or through a group, and `channel` or `here`.
-    pub(crate) notified: Vec<String>,
+    pub(crate) notified: Vec<UserId>,
     pub(crate) missed: Vec<Missed>,
 }
 
@@ -43,7 +44,7 @@ pub(crate) struct Missed {
     pub(crate) why: Why,
     /// The users who are not notified.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) users: Vec<String>,
+    pub(crate) users: Vec<UserId>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -1,6 +1,7 @@
 //! RESOLVE: which rooms or people some texts mean.
 
 use serde::{Deserialize, Serialize};
+use std::borrow::Borrow;
 
 use super::bots::{Moment, MomentRequest};
 use super::is_zero;
@@ -96,7 +97,7 @@ pub(crate) struct Meaning {
 }
 
 /// The one of `ids`, if there is any. If `name` fits several, the error lists them.
-pub(crate) fn only(name: &str, mut ids: Vec<String>) -> Result<Option<String>, String> {
+pub(crate) fn only<T: Borrow<str>>(name: &str, mut ids: Vec<T>) -> Result<Option<T>, String> {
     if ids.len() > 1 {
         return Err(format!("{name:?} can mean {}; give one of these", ids.join(" or ")));
     }

@@ -6,7 +6,7 @@ use super::bots::Context;
 use super::controls::Control;
 use super::link_preview::LinkPreview;
 use super::{SharedFile, is_zero};
-use crate::domain::Index;
+use crate::domain::{Index, UserId};
 use crate::protocol::Post;
 
 /// EDIT.
@@ -38,7 +38,7 @@ pub struct Reaction {
     /// The emoji.
     pub emoji: String,
     /// The users, in the order of their reactions.
-    pub by: Vec<String>,
+    pub by: Vec<UserId>,
 }
 
 /// UPDATE: the details of a message.
@@ -55,7 +55,7 @@ pub struct Update {
     pub replies: u64,
     /// The first users who have replied.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub repliers: Vec<String>,
+    pub repliers: Vec<UserId>,
     /// When the last reply was sent, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_reply_ms: Option<u64>,
@@ -108,14 +108,14 @@ pub enum Cause {
     /// A user has reacted.
     React {
         /// The user.
-        by: String,
+        by: UserId,
         /// The emoji.
         emoji: String,
     },
     /// A user has taken a reaction back.
     Unreact {
         /// The user.
-        by: String,
+        by: UserId,
         /// The emoji.
         emoji: String,
     },

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{HistoryStart, Position, Rule};
 use crate::domain::ids::Name;
-use crate::domain::{Index, SecretText};
+use crate::domain::{Index, SecretText, UserId};
 
 /// JOIN_ROOM from a client.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -71,7 +71,7 @@ pub struct Topic {
     /// The text.
     pub text: String,
     /// The user who set it.
-    pub by: String,
+    pub by: UserId,
     /// When it was set, in milliseconds since 1970.
     pub at_ms: u64,
 }

@@ -11,6 +11,7 @@ use crate::domain::checked::{Address, ClusterName};
 use crate::domain::cluster_id::ClusterId;
 use crate::domain::ids::NodeId;
 use crate::domain::timestamp::ago;
+use crate::domain::{RoomId, UserId};
 use crate::protocol::Cause;
 
 /// STATUS: a snapshot of the cluster as one server sees it.
@@ -244,13 +245,13 @@ pub enum Liveness {
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct RoomStatus {
     /// The room's name.
-    pub room_id: String,
+    pub room_id: RoomId,
     /// The server named in `room_locations`.
     pub host: Option<NodeId>,
     /// The servers that keep the room's messages.
     pub replicas: Vec<NodeId>,
     /// User names on all servers, sorted; in a large room only a part of them.
-    pub members: Vec<String>,
+    pub members: Vec<UserId>,
     /// How many other members there are.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub more_members: u64,
@@ -268,13 +269,13 @@ pub struct RoomStatus {
     pub topic: Option<Topic>,
     /// Its moderators, whether they are present or not.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub moderators: Vec<String>,
+    pub moderators: Vec<UserId>,
     /// Its rules. The text of its key is missing. If the status has several rooms, the rules for some users are missing, too.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<Rule>,
     /// The listed members that are away, with the text of their [`Away`](super::Away). It is empty if only the connection was lost.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub away: BTreeMap<String, String>,
+    pub away: BTreeMap<UserId, String>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde hands over references")]

@@ -7,6 +7,7 @@ use super::link_preview::LinkPreview;
 use super::notice::Notice;
 use super::quotation::Reference;
 use super::repeat::Repeat;
+use crate::domain::RoomId;
 use crate::domain::sentence::{Sentence, text};
 
 const TEXT_BYTES_MAX: usize = 16_000;
@@ -23,8 +24,8 @@ pub(crate) struct Timer {
     pub(crate) at: u64,
     pub(crate) text: String,
     /// Empty for a reminder.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub(crate) room_id: String,
+    #[serde(default, skip_serializing_if = "str::is_empty")]
+    pub(crate) room_id: RoomId,
     /// When it was set, which tells it from an earlier timer with its id.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) set_ms: u64,
@@ -165,7 +166,7 @@ impl Timer {
     }
 
     /// The same for a message to `room`, which an import has left out.
-    pub(crate) fn give_back_unimported(&mut self, room: String) {
+    pub(crate) fn give_back_unimported(&mut self, room: RoomId) {
         let ends_repeat = self.give_back(&room, "it was not imported");
         self.notice = Some(Notice::NotImported { room, ends_repeat }.into());
     }

@@ -5,6 +5,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 
 use crate::domain::ids::NodeId;
+use crate::domain::{RoomId, UserId};
 use crate::protocol::OptIn;
 
 /// What a server reads of CLIENT_JOIN beside [`ClientJoin`](super::ClientJoin): [`Accepts`], and the other fields.
@@ -145,7 +146,7 @@ pub(crate) struct ClientHeartbeat {
 pub(crate) struct UsersRequest {
     /// Asks for these users only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub names: Option<Vec<String>>,
+    pub names: Option<Vec<UserId>>,
     /// Asks for the users after this name: [`Users::next`] of the previous answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
@@ -181,7 +182,7 @@ pub struct Users {
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub struct UserStatus {
     /// The name.
-    pub name: String,
+    pub name: UserId,
     /// The server of one of the user's sessions.
     pub node: NodeId,
     /// Whether the user has logged in to an account.
@@ -189,7 +190,7 @@ pub struct UserStatus {
     pub logged_in: bool,
     /// The first rooms of the user that the requester may know. Only in the answer to a request with names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub rooms: Vec<String>,
+    pub rooms: Vec<RoomId>,
     /// The text of the user's [`Away`](super::Away), if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub away: Option<String>,

@@ -14,7 +14,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::domain::ids::Name;
-use crate::domain::{Token, TokenId};
+use crate::domain::{Token, TokenId, UserId};
 use crate::protocol::content::{AccountContent, AccountStatus, NewToken};
 use crate::protocol::entry::accounts::AccountEntry;
 
@@ -43,7 +43,7 @@ impl Webhook {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct WebhookStatus {
-    pub(crate) name: String,
+    pub(crate) name: UserId,
     pub(crate) room: Name,
     /// The id of its token.
     pub(crate) id: TokenId,
@@ -61,8 +61,8 @@ pub(crate) struct Listed {
     pub(crate) webhooks: Vec<WebhookStatus>,
     /// The restricted guests among them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) restricted: Vec<String>,
+    pub(crate) restricted: Vec<UserId>,
     /// How those log in for which it is not just a password: `sign-on` or `password+code`.
     #[serde(default, skip_serializing_if = "std::collections::BTreeMap::is_empty")]
-    pub(crate) logins: std::collections::BTreeMap<String, String>,
+    pub(crate) logins: std::collections::BTreeMap<UserId, String>,
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::domain::email::Email;
-use crate::domain::{Secret, TokenId};
+use crate::domain::{Secret, TokenId, UserId};
 use crate::protocol::content::mail::OwnAddress;
 
 /// A MAIL entry.
@@ -15,7 +15,7 @@ pub(crate) enum MailEntry {
     /// It is appended also for an unknown address, so that the answer takes the same time.
     Forgot { email: Email },
     /// A change of the account with this name.
-    Of(String, Change),
+    Of(UserId, Change),
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

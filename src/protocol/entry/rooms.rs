@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::Index;
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::raft::Forget;
 use crate::protocol::content::{Notify, Upload};
 
@@ -15,13 +15,13 @@ pub(crate) struct Forgetting {
     pub(crate) forget: Forget,
     /// Under the rules of version 0.9: those rooms. The entry names them, because a machine's flags are not replicated.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) spared: BTreeSet<String>,
+    pub(crate) spared: BTreeSet<RoomId>,
 }
 
 /// An ERASE that removes the reactions of a user from a row of its room: a message, or the note of a reaction.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct EraseReactions {
-    pub(crate) reactions_of: String,
+    pub(crate) reactions_of: UserId,
     pub(crate) index: Index,
     /// Under the rules of 0.7: the only reaction to remove. The others may be from another owner of the name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -50,7 +50,7 @@ pub struct Access {
     pub(crate) stays_read_only: bool,
     /// One of the old lists.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) invited: BTreeSet<String>,
+    pub(crate) invited: BTreeSet<UserId>,
     /// Whether a CREATE has made the room. Then the first user who joins it does not become its moderator.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_created: bool,

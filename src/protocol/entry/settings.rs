@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::SecretText;
 use crate::domain::{ClusterId, Index, NodeId};
+use crate::domain::{RoomId, SecretText};
 
 /// ENROL as an entry. Tokens and attempts are hashed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -38,7 +38,7 @@ pub(crate) struct Choice {
 }
 
 /// By room.
-pub(crate) type Retentions = BTreeMap<String, Retention>;
+pub(crate) type Retentions = BTreeMap<RoomId, Retention>;
 
 /// What a site keeps of one room.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

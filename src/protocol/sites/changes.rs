@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::Index;
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::extras::Extras;
 use crate::protocol::content::timer::Timer;
@@ -28,7 +28,7 @@ pub(crate) struct SiteEntry {
 pub(crate) enum Change {
     Record(Subject, Arc<Record>),
     /// The next row of a room.
-    Row(String, Box<Row>),
+    Row(RoomId, Box<Row>),
     /// At a home: an entry from the outbox of another site.
     Request(Box<RemoteRequest>),
     /// The home has made or refused the entry with this number.
@@ -39,7 +39,7 @@ pub(crate) enum Change {
     Claim(Subject, String),
     /// Gives a number to a file of `user` that the site `source` has.
     File {
-        user: String,
+        user: UserId,
         source: String,
         file: FileCopy,
     },
@@ -47,10 +47,10 @@ pub(crate) enum Change {
     Reach(String, bool),
     Turn(Turn),
     /// At a home: a row from another branch of a room.
-    Adopt(String, Box<Stray>),
+    Adopt(RoomId, Box<Stray>),
     /// At a mirror whose rows the home has up to `last`: the row to go back to, or none to drop the room.
     Rewind {
-        room_id: String,
+        room_id: RoomId,
         last: Stamp,
         base: Option<(Stamp, Index)>,
         /// The last messages of a room that is dropped.
@@ -58,7 +58,7 @@ pub(crate) enum Change {
         tail: Tail,
     },
     /// The next abandoned message of a room, or 0 after the last one.
-    Withdraw(String, Index),
+    Withdraw(RoomId, Index),
     /// At the next home of a subject.
     Parcel(Box<Parcel>),
 }
@@ -106,7 +106,7 @@ pub(crate) struct FileCopy {
 /// Names a message on any branch.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Identity {
-    pub(crate) sender: String,
+    pub(crate) sender: UserId,
     pub(crate) session: Option<String>,
     pub(crate) id: String,
 }
@@ -160,7 +160,7 @@ pub(crate) struct RowMarks {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) pinned: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) grouped: Vec<String>,
+    pub(crate) grouped: Vec<UserId>,
     #[serde(flatten)]
     pub(crate) extras: Extras,
 }
@@ -185,10 +185,10 @@ pub(crate) struct Parcel {
     pub(crate) tenure: Tenure,
     pub(crate) intake: Intake,
     pub(crate) logins: Option<Box<Account>>,
-    pub(crate) marks: Vec<(String, Mark)>,
+    pub(crate) marks: Vec<(RoomId, Mark)>,
     /// Each is a [`Mark::Thread`], which version 0.6 cannot read among the `marks`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) threads: Vec<(String, Mark)>,
+    pub(crate) threads: Vec<(RoomId, Mark)>,
     /// Between sites: what the old home keeps of each room. In the next home's log: only where that site would keep something else.
     #[serde(default, skip_serializing_if = "Retentions::is_empty")]
     pub(crate) retentions: Retentions,

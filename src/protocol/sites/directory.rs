@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::{ClusterId, Index, provider};
+use crate::domain::{ClusterId, Index, RoomId, UserId, provider};
 use crate::protocol::Message;
 use crate::protocol::content::home::Card;
 use crate::protocol::content::personal::TimedStatus;
@@ -98,13 +98,13 @@ pub(crate) struct Person {
     pub(crate) timed_status: Option<Box<TimedStatus>>,
     pub(crate) photo: Option<FileCopy>,
     pub(crate) away: String,
-    pub(crate) rooms: BTreeSet<String>,
+    pub(crate) rooms: BTreeSet<RoomId>,
     /// The rooms that the account has left while they became private.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) left: BTreeSet<String>,
+    pub(crate) left: BTreeSet<RoomId>,
     /// For those of its `rooms` that it has joined again: the last KICK that came before.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) kicks: BTreeMap<String, Stamp>,
+    pub(crate) kicks: BTreeMap<RoomId, Stamp>,
     /// Who it is at the identity provider, so that no other site makes a second account for that person.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) subject: Option<provider::Subject>,
@@ -131,10 +131,10 @@ pub(crate) struct Rules {
     pub(crate) access: Option<Access>,
     /// The writers among the invited members. `None` from a site that has the old lists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) writers: Option<BTreeSet<String>>,
+    pub(crate) writers: Option<BTreeSet<UserId>>,
     pub(crate) topic: Option<Topic>,
     pub(crate) has_fixed_topic: bool,
-    pub(crate) moderators: BTreeSet<String>,
+    pub(crate) moderators: BTreeSet<UserId>,
     pub(crate) modes: BTreeSet<Rule>,
     /// The home has dropped the rows up to this stamp, which end at this time.
     pub(crate) dropped: (Stamp, u64),
@@ -145,7 +145,7 @@ pub(crate) struct Rules {
     pub(crate) grants: Grants,
     /// The members from other sites who had only joined the room when it became private, each with the site. See `super::leaving`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) kept: BTreeMap<String, String>,
+    pub(crate) kept: BTreeMap<UserId, String>,
 }
 
 /// The newest readers of a room, each with the stamp of the last row before its grant.
@@ -157,7 +157,7 @@ pub(crate) struct Grants(pub(crate) Vec<(Reader, Stamp)>);
 pub(crate) enum Reader {
     /// The room was made public.
     Everybody,
-    Invited(String),
+    Invited(UserId),
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -194,7 +194,7 @@ pub(crate) enum Turn {
         name: String,
         site: Site,
         first: Box<(String, Site)>,
-        rooms: Vec<String>,
+        rooms: Vec<RoomId>,
     },
     /// This cluster is the site `name`, with the `records` that the first site has given it.
     Join {
@@ -211,7 +211,7 @@ pub(crate) enum Turn {
     Rejoin {
         first: Box<(String, Site)>,
         other: Box<(String, Site)>,
-        rooms: Vec<String>,
+        rooms: Vec<RoomId>,
         last: Index,
     },
     CaughtUp,

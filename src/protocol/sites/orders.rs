@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::domain::ids::Name;
-use crate::domain::{Address, ClusterId, Index};
+use crate::domain::{Address, ClusterId, Index, RoomId};
 use crate::protocol::content::sites::SitesStatus;
 use crate::protocol::sites::directory::{Record, Site, Subject};
 
@@ -101,7 +101,7 @@ pub(crate) struct Survey {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Stock {
     /// For each room: the number of its messages, and whether the site has dropped older ones.
-    pub(crate) rooms: BTreeMap<String, (u64, bool)>,
+    pub(crate) rooms: BTreeMap<RoomId, (u64, bool)>,
     /// Present if there are more rooms: send it back as `after`.
     pub(crate) next: Option<String>,
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::domain::{RoomId, UserId};
 use crate::protocol::content::bots::CommandStep;
 use crate::protocol::content::sites::LinkStatus;
 use crate::protocol::content::upgrade::SiteUpgrade;
@@ -51,18 +52,18 @@ pub(crate) enum Packet {
     /// A request, an outcome or a claim, to be applied when the receiver has these versions.
     Direct(Versions, Change),
     Typing {
-        user: String,
-        room_id: String,
+        user: UserId,
+        room_id: RoomId,
         thread: Stamp,
     },
     /// A step of a click for this bot, or one of its private replies.
-    Click(String, CommandStep),
+    Click(UserId, CommandStep),
     /// The people who are connected at a site.
-    Online(String, BTreeSet<String>),
+    Online(String, BTreeSet<UserId>),
     /// From a leader to its followers.
     Report(Vec<LinkStatus>),
     /// A step in the comparison of a room.
-    Past(String, Word),
+    Past(RoomId, Word),
     /// A packet of a link through a third site.
     Relayed(Box<Relayed>),
     /// The sites that the sender does not reach, from now on.

@@ -11,7 +11,7 @@ use super::store::{MessageStore, Needs, Read};
 use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_8, V0_9};
 use super::{Denial, Effect, Noted, ReplicatedStorage, Rights};
 use crate::domain::mentions::HERE;
-use crate::domain::{Index, timestamp};
+use crate::domain::{Index, RoomId, UserId, timestamp};
 use crate::protocol::content::TopicChange;
 use crate::protocol::content::raft::{Erase, Forget};
 use crate::protocol::{Change, Entry, Message, RecordType};
@@ -65,7 +65,7 @@ impl ReplicatedStorage {
     pub(crate) fn apply_among(
         &mut self,
         entry: &Entry,
-        present: impl Fn(&str) -> BTreeSet<String>,
+        present: impl Fn(&str) -> BTreeSet<UserId>,
     ) -> Effect {
         let Some(seq) = entry.seq.filter(|seq| *seq > self.now.index) else {
             return Effect::Nothing;
@@ -114,7 +114,7 @@ impl ReplicatedStorage {
         &mut self,
         entry: &Entry,
         applied: Effect,
-        present: impl Fn(&str) -> BTreeSet<String>,
+        present: impl Fn(&str) -> BTreeSet<UserId>,
     ) {
         let is_of_sites =
             entry.record_type() == RecordType::Site || matches!(applied, Effect::Deferred(_));
@@ -287,7 +287,7 @@ impl ReplicatedStorage {
         entry: &Message,
         room_id: Option<&str>,
         forget: Forget,
-        mut spared: BTreeSet<String>,
+        mut spared: BTreeSet<RoomId>,
     ) -> Effect {
         let (seq, before) = (self.now.index, self.messages.count_messages());
         spared.retain(|_| self.now.has_rules(V0_9));

@@ -9,9 +9,9 @@ use super::rooms::access::Writers;
 use super::rooms::members::Rank;
 use super::store::{MessageStore, Read};
 use super::{Overview, ReplicatedStorage};
-use crate::domain::Index;
 use crate::domain::ids::partners;
 use crate::domain::message_link::links_in;
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::archive::{
     ArchivedFile, ArchivedMessage, ArchivedPerson, ArchivedQuote, ArchivedReferences, ArchivedRoom,
     ArchivedTimer, FORMER, Lacks,
@@ -33,7 +33,7 @@ pub(crate) struct Archivist<'a>(pub(crate) &'a ReplicatedStorage);
 
 impl Archivist<'_> {
     /// The rooms and conversations that have messages, members or an access list.
-    pub(crate) fn room_ids(self) -> BTreeSet<String> {
+    pub(crate) fn room_ids(self) -> BTreeSet<RoomId> {
         let state = self.0;
         state
             .rooms()
@@ -49,7 +49,7 @@ impl Archivist<'_> {
             .collect()
     }
 
-    pub(crate) fn accounts(self) -> BTreeSet<String> {
+    pub(crate) fn accounts(self) -> BTreeSet<UserId> {
         self.0.people.accounts().keys().cloned().collect()
     }
 
@@ -58,7 +58,7 @@ impl Archivist<'_> {
         marks.due_accounts(u64::MAX).flat_map(move |by| {
             marks.timers(by).iter().cloned().map(move |mut timer| {
                 let references = self.references(timer.quote.take(), &timer.text);
-                ArchivedTimer { by: by.clone(), references, timer }
+                ArchivedTimer { by: by.into(), references, timer }
             })
         })
     }
@@ -131,7 +131,7 @@ impl Archivist<'_> {
     }
 
     /// What the chat and these `people` and `rooms` have, and an archive lacks.
-    pub(crate) fn lacks(self, people: &BTreeSet<String>, rooms: &BTreeSet<String>) -> Lacks {
+    pub(crate) fn lacks(self, people: &BTreeSet<UserId>, rooms: &BTreeSet<RoomId>) -> Lacks {
         let accounts = people.iter().filter_map(|id| Some((id, self.0.people.account(id)?)));
         let of_people = accounts.flat_map(|(id, it)| {
             [
@@ -150,20 +150,21 @@ impl Archivist<'_> {
             let mut rules = self.0.rules(id).into_iter().flat_map(|it| &it.rules);
             (
                 "keys of rooms, which need an invitation instead",
-                id,
+                id.as_str(),
                 rules.any(|it| matches!(it.0, Rule::Key(_))),
             )
         });
         let of_chat = self.0.settings.choices().iter().map(|(name, it)| {
             (
                 "settings of the chat, which `roundtable settings set` makes again",
-                name,
+                name.as_str(),
                 it.text.is_some(),
             )
         });
         let mut lacks = Lacks::new();
+        let of_people = of_people.map(|(what, id, is_lacking)| (what, id.as_str(), is_lacking));
         for (what, id, _) in of_people.chain(of_rooms).chain(of_chat).filter(|it| it.2) {
-            lacks.entry(what.into()).or_default().push(id.clone());
+            lacks.entry(what.into()).or_default().push(id.into());
         }
         lacks
     }
@@ -201,6 +202,7 @@ impl Archivist<'_> {
             .with_rank(id, Rank::Invited)
             .into_iter()
             .filter(|_| !access.is_private)
+            .map(String::from)
             .collect();
         ArchivedRoom {
             rights: Some(RoomRights {
@@ -230,10 +232,10 @@ impl Archivist<'_> {
     }
 
     /// The members who have unread messages in `room_id`, by the index up to which each has read.
-    fn unread_after(self, room_id: &str) -> BTreeMap<Index, Vec<String>> {
-        let (state, mut users) = (self.0, BTreeMap::<Index, Vec<String>>::new());
+    fn unread_after(self, room_id: &str) -> BTreeMap<Index, Vec<UserId>> {
+        let (state, mut users) = (self.0, BTreeMap::<Index, Vec<UserId>>::new());
         let both = partners(room_id).into_iter().flat_map(<[&str; 2]>::from);
-        let members = state.marks.followers_of(room_id).iter().map(String::as_str).chain(both);
+        let members = state.marks.followers_of(room_id).iter().map(UserId::as_str).chain(both);
         for user in members.collect::<BTreeSet<_>>() {
             // Another site keeps the markers of its own people.
             let account = state.people.account(user).filter(|_| !state.sites.is_elsewhere(user));
@@ -247,8 +249,8 @@ impl Archivist<'_> {
     }
 
     /// By the index of each message: the people who have it unread in their inboxes, each with the reason.
-    fn unread_items(self) -> BTreeMap<Index, BTreeMap<String, Reason>> {
-        let mut items = BTreeMap::<Index, BTreeMap<String, Reason>>::new();
+    fn unread_items(self) -> BTreeMap<Index, BTreeMap<UserId, Reason>> {
+        let mut items = BTreeMap::<Index, BTreeMap<UserId, Reason>>::new();
         for (user, marks) in self.0.marks.by_user().iter() {
             for item in marks.inbox.iter().filter(|item| !item.is_read) {
                 items.entry(item.index).or_default().insert(user.clone(), item.reason);
@@ -335,9 +337,9 @@ impl Archivist<'_> {
 /// Says with each message of an archive who has not read it.
 pub(crate) struct Markers<'a> {
     archivist: Archivist<'a>,
-    items: BTreeMap<Index, BTreeMap<String, Reason>>,
+    items: BTreeMap<Index, BTreeMap<UserId, Reason>>,
     /// The readers of the present room whose first unread message is still to come, by the index up to which each has read.
-    readers: BTreeMap<Index, Vec<String>>,
+    readers: BTreeMap<Index, Vec<UserId>>,
 }
 
 impl<'a> Markers<'a> {

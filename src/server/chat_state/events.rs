@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 use super::Overview;
 use super::quotations::Quotations;
 use super::store::{Item, MessageStore, Read, Seek};
-use crate::domain::Index;
 use crate::domain::ids::partners;
 use crate::domain::mentions::{CHANNEL, HERE, each_mention, names_in};
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::bots::{Context, Event, EventPage, Happening, RoomKind};
 use crate::protocol::content::{Cause, Reason, Update};
 use crate::protocol::stamped_chat::as_shown;
@@ -20,7 +20,7 @@ const PAGE_BYTES: usize = 32 * 1024;
 
 impl<'a> Overview<'a> {
     /// The rooms on the list of `user`, without conversations.
-    pub(crate) fn own_rooms(self, user: &str) -> impl Iterator<Item = (&'a String, RoomKind)> {
+    pub(crate) fn own_rooms(self, user: &str) -> impl Iterator<Item = (&'a RoomId, RoomKind)> {
         let rooms = self.0.marks.followed_by(user).filter(|room_id| partners(room_id).is_none());
         rooms.map(move |room_id| match self.0.rooms.group_members(room_id) {
             Some(_) => (room_id, RoomKind::Group),
@@ -30,14 +30,14 @@ impl<'a> Overview<'a> {
     }
 
     /// The index of the last invitation of `user` to each room, as far as its inbox has them. Earlier messages are no events for it.
-    pub(crate) fn invitations(self, user: &str) -> BTreeMap<&'a String, Index> {
+    pub(crate) fn invitations(self, user: &str) -> BTreeMap<&'a RoomId, Index> {
         let items = self.0.marks.inbox(user).iter();
         let invitations = items.filter(|item| item.reason == Reason::Invitation);
         invitations.map(|item| (&item.room_id, item.index)).collect()
     }
 
     /// The first events of `rooms`, each after its own index. The caller has checked that `reader` may read them.
-    pub(crate) fn events(self, reader: &str, rooms: &[(&String, Index)]) -> Read<EventPage> {
+    pub(crate) fn events(self, reader: &str, rooms: &[(&RoomId, Index)]) -> Read<EventPage> {
         let history = self.0.messages.history();
         let first_after = |room_id: &str, after: Index| {
             let forgotten = history.summary(room_id).map_or(0, |room| room.forgotten);
@@ -91,7 +91,7 @@ impl<'a> Overview<'a> {
                 && page.rooms.contains_key(&join.room_id)
                 && self.0.rooms.member(&join.user, &join.room_id).is_some()
         });
-        let is_known = |inviter: &String| self.0.rights().may_know_user(reader, inviter);
+        let is_known = |inviter: &UserId| self.0.rights().may_know_user(reader, inviter);
         page.events.extend(wanted.map(|join| Event {
             index: join.index,
             room_id: join.room_id.clone(),
@@ -157,7 +157,7 @@ impl<'a> Overview<'a> {
             root: details.thread.map_or(Ok(None), |root| messages.moment_of(room_id, root))?,
             is_bot: people.account(&said.sender_id).is_some_and(|sender| self.0.is_bot(sender)),
             mentions,
-            groups,
+            groups: groups.into_iter().map(String::from).collect(),
             display_names: display_names.into_inner(),
             quotation: Quotations(self.0).seen_by(reader, said)?.summary(),
             source: stored.extras.panel.and_then(|panel| panel.source),

@@ -10,6 +10,7 @@ use super::repeating::plan_of;
 use super::store::{Key, MessageStore};
 use super::upgrade::RulesVersion::{V0_6, V0_9};
 use super::{Denial, Effect, MarkEditor, Overview, ReplicatedStorage, Rights};
+use crate::domain::UserId;
 use crate::domain::hash::hash_of;
 use crate::domain::ids::{conversation, partner};
 use crate::domain::timestamp::AHEAD_MS_MAX;
@@ -61,7 +62,7 @@ impl Overview<'_> {
     pub(crate) fn due_timers(
         self,
         now_ms: u64,
-        waits: impl Fn(&String, &Timer) -> bool + Copy,
+        waits: impl Fn(&UserId, &Timer) -> bool + Copy,
     ) -> impl Iterator<Item = Message> {
         let ReplicatedStorage { marks, sites, now, .. } = self.0;
         marks.due_accounts(now_ms).filter(|user| sites.fires_timers_of(user)).flat_map(
@@ -150,8 +151,10 @@ impl MarkEditor<'_> {
         let (room, refusal) = (self.rights().place_for(user, room_id), refusal.of(entry));
         timer.repeat = repeat;
         let ends_repeat = timer.give_back(&room, &refusal.to_string());
-        timer.notice =
-            self.now.has_rules(V0_9).then(|| Notice::not_sent(room, refusal, ends_repeat).into());
+        timer.notice = self
+            .now
+            .has_rules(V0_9)
+            .then(|| Notice::not_sent(room.into(), refusal, ends_repeat).into());
         self.marks.add_timer(user, timer);
     }
 
@@ -164,8 +167,10 @@ impl MarkEditor<'_> {
         if !missed.is_empty() {
             let room = self.rights().place_for(user, room_id);
             let mut timer = self.due_reminder(entry, missed_in_english(&room, &missed));
-            timer.notice =
-                self.now.has_rules(V0_9).then(|| Notice::MissedMentions { room, missed }.into());
+            timer.notice = self
+                .now
+                .has_rules(V0_9)
+                .then(|| Notice::MissedMentions { room: room.into(), missed }.into());
             self.marks.add_timer(user, timer);
         }
     }
@@ -180,9 +185,9 @@ impl MarkEditor<'_> {
 
 impl Rights<'_> {
     /// How a reminder for `user` names the room or conversation `room_id`.
-    pub(super) fn place_for(self, user: &str, room_id: &String) -> String {
+    pub(super) fn place_for(self, user: &str, room_id: &str) -> String {
         // The title may have changed since the owner could read the room.
-        let title = Some(&self.rooms.about(room_id).title)
+        let title = Some(self.rooms.about(room_id).title.as_str())
             .filter(|title| !title.is_empty() && self.is_reader(user, room_id));
         partner(room_id, user)
             .map_or_else(|| format!("#{}", title.unwrap_or(room_id)), |other| format!("@{other}"))

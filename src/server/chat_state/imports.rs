@@ -25,8 +25,8 @@ use super::{
     Access, Account, Denial, Effect, MessageEditor, MessageStorage, Noted, Now, Overview, People,
     PeopleEditor, ReplicatedStorage, RoomEditor,
 };
-use crate::domain::Index;
 use crate::domain::ids::{Name, partners};
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::audit::{Act, Record};
 use crate::protocol::content::import::{
     EMOJI_UPLOADER, Fact, ImportItem, ImportedPerson, ImportedPost, ImportedRoom, Limit, Outline,
@@ -50,7 +50,7 @@ const SUMMED_MAX: usize = 10_000;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Imports {
     /// By source: the name of the account, and its [`since`](Account::since).
-    people: BTreeMap<String, (String, Index)>,
+    people: BTreeMap<String, (UserId, Index)>,
     /// By source.
     rooms: BTreeMap<String, KnownRoom>,
     /// For each [`SPAN`] with imported messages: the index of the last one, and the earliest time in milliseconds since 1970.
@@ -71,7 +71,7 @@ pub(crate) struct Imports {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct KnownRoom {
-    name: String,
+    name: RoomId,
     /// The index of the entry that has made it.
     since: Index,
     runs: Runs,
@@ -102,7 +102,7 @@ impl Imports {
     }
 
     /// The name of the room `source`.
-    pub(crate) fn room_name(&self, source: &str) -> Option<&String> {
+    pub(crate) fn room_name(&self, source: &str) -> Option<&RoomId> {
         self.rooms.get(source).map(|room| &room.name)
     }
 
@@ -237,7 +237,7 @@ impl Imports {
     }
 
     /// The name of the account of the person `source`, unless that was removed.
-    pub(super) fn imported_name(&self, people: &People, source: &str) -> Option<&String> {
+    pub(super) fn imported_name(&self, people: &People, source: &str) -> Option<&UserId> {
         let (name, since) = self.people.get(source)?;
         people.account(name).filter(|account| account.since == *since).map(|_| name)
     }
@@ -252,7 +252,7 @@ impl Imports {
         if let Some(known) = self.rooms.get(&source) {
             return if known.name == name { Ok(false) } else { Err(Denial::NameInUse) };
         }
-        let members: BTreeSet<String> = members
+        let members: BTreeSet<UserId> = members
             .iter()
             .filter_map(|it| self.imported_name(editor.people, it))
             .cloned()
@@ -287,7 +287,7 @@ impl Imports {
         self.rooms.insert(
             source,
             KnownRoom {
-                name,
+                name: name.into(),
                 since: seq,
                 runs: Runs::default(),
                 posts: editor.now.has_rules(V0_5).then_some(0),
@@ -386,7 +386,7 @@ impl Overview<'_> {
         let rooms = self.0.imports.rooms.values().map(|room| &room.name);
         let private =
             rooms.filter(|room| self.0.rooms.access_of(room).private).flat_map(move |room| {
-                let reads_anyway = move |user: &String| {
+                let reads_anyway = move |user: &UserId| {
                     self.0.rooms.group_members(room).is_none()
                         && self.0.people.account(user).is_some_and(|it| it.role == Role::Admin)
                 };
@@ -397,8 +397,8 @@ impl Overview<'_> {
                     .into_iter()
                     .filter(move |it| !reads_anyway(it));
                 invited
-                    .map(|user| Fact::Invited(room.clone(), user))
-                    .chain([Fact::Private(room.clone())])
+                    .map(|user| Fact::Invited(room.into(), user.into()))
+                    .chain([Fact::Private(room.into())])
             });
         let disabled = self.0.people.accounts().iter().filter(|(_, account)| account.is_disabled);
         let restricted = self
@@ -409,32 +409,37 @@ impl Overview<'_> {
             .filter(|name| self.0.people.is_restricted(name))
             .cloned();
         private
-            .chain(restricted.map(Fact::Restricted))
-            .chain(disabled.map(|(name, _)| Fact::Disabled(name.clone())))
+            .chain(restricted.map(|name| Fact::Restricted(name.into())))
+            .chain(disabled.map(|(name, _)| Fact::Disabled(name.into())))
     }
 
     /// The names that are taken, and what was imported.
     pub(crate) fn import_facts(self) -> impl Iterator<Item = Fact> {
         let accounts = self.0.people.accounts().iter().map(|(name, account)| {
-            Fact::Account(name.clone(), !account.is_disabled && !account.has_owner())
+            Fact::Account(name.into(), !account.is_disabled && !account.has_owner())
         });
-        let erased =
-            self.0.people.removed().erasures.iter().map(|it| Fact::Account(it.user.clone(), false));
+        let erased = self
+            .0
+            .people
+            .removed()
+            .erasures
+            .iter()
+            .map(|it| Fact::Account(it.user.to_string(), false));
         let rooms =
             self.0.rooms().chain(self.0.rooms.access().keys()).filter(|it| partners(it).is_none());
         let people = self.0.imports.people.keys();
         let imported = self.0.imports.rooms.iter();
         accounts
             .chain(erased)
-            .chain(rooms.map(|name| Fact::Room(name.clone(), false)))
+            .chain(rooms.map(|name| Fact::Room(name.into(), false)))
             .chain(people.map(|it| {
                 Fact::ImportedPerson(
                     it.clone(),
-                    self.0.imports.imported_name(&self.0.people, it).cloned(),
+                    self.0.imports.imported_name(&self.0.people, it).map(String::from),
                 )
             }))
             .chain(imported.map(|(source, room)| {
-                Fact::ImportedRoom(source.clone(), room.name.clone(), room.runs.clone())
+                Fact::ImportedRoom(source.clone(), room.name.to_string(), room.runs.clone())
             }))
     }
 }

@@ -37,8 +37,8 @@ use super::store::{
     Count, End, Following, Item, Key, MessageStore, Needs, Oldest, Read, RoomSummary, Seek,
     WhichRooms,
 };
-use crate::domain::Index;
 use crate::domain::ids::{partner, partners};
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::Cause;
 use crate::server::packed::Row;
@@ -107,13 +107,13 @@ fn size_of(msg: &Message) -> u64 {
 /// All messages, by room, by index and by id.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct MessageStorage {
-    rooms: SharedMap<Room>,
+    rooms: SharedMap<RoomId, Room>,
     /// The names of the rooms that are no conversations. There can be many more conversations.
-    public: BTreeSet<String>,
+    public: BTreeSet<RoomId>,
     /// All rooms and conversations, by the last index in each.
-    latest: BTreeMap<Index, String>,
+    latest: BTreeMap<Index, RoomId>,
     /// For each user the rooms of the user's conversations, by the last index in each.
-    conversations: BTreeMap<String, BTreeMap<Index, String>>,
+    conversations: BTreeMap<UserId, BTreeMap<Index, RoomId>>,
     /// The times of the messages of all rooms.
     times: Times,
     /// The total of all rooms.
@@ -121,11 +121,11 @@ pub(crate) struct MessageStorage {
     /// The size of shared blocks; `None` before the first [`Conversion`].
     block_bytes: Option<usize>,
     /// The rooms that the conversion has not finished, once it has begun.
-    unconverted: BTreeSet<String>,
+    unconverted: BTreeSet<RoomId>,
     /// The rooms that have a tail, by its first index.
-    tails: BTreeSet<(Index, String)>,
+    tails: BTreeSet<(Index, RoomId)>,
     /// The rooms with blocks that wait for the store.
-    unsaved: BTreeSet<String>,
+    unsaved: BTreeSet<RoomId>,
     cache: Arc<Cache>,
     pins: pins::Pins,
     /// The time of the last message that was dropped, in milliseconds since 1970.
@@ -236,7 +236,7 @@ impl MessageStore for MessageStorage {
         }
     }
 
-    fn rooms(&self, rooms: WhichRooms) -> Box<dyn Iterator<Item = &String> + '_> {
+    fn rooms(&self, rooms: WhichRooms) -> Box<dyn Iterator<Item = &RoomId> + '_> {
         match rooms {
             WhichRooms::All => Box::new(self.rooms.keys()),
             WhichRooms::Public(names) => Box::new(self.public.range::<str, _>(names)),
@@ -304,7 +304,7 @@ impl MessageStorage {
     }
 
     /// The first room from the name `from` on in which `user` may have reacted.
-    pub(crate) fn first_with_reactions(&self, user: &str, from: &str) -> Option<&String> {
+    pub(crate) fn first_with_reactions(&self, user: &str, from: &str) -> Option<&RoomId> {
         let rooms = self.rooms.range::<str, _>((Included(from), Unbounded));
         let mut open =
             rooms.filter(|(id, _)| partners(id).is_none() || partner(id, user).is_some());
@@ -433,7 +433,7 @@ impl MessageStorage {
 
     /// Goes on without the blocks that are `lost`, unlike any other server. Returns the number of their messages.
     pub(crate) fn abandon(&mut self, lost: &BTreeSet<BlockId>) -> u64 {
-        let rooms: Vec<String> = self.rooms.keys().cloned().collect();
+        let rooms: Vec<RoomId> = self.rooms.keys().cloned().collect();
         rooms.iter().map(|id| self.change(id, |room| room.abandon(|id| lost.contains(&id)))).sum()
     }
 
@@ -449,7 +449,7 @@ impl MessageStorage {
     }
 
     /// The room `only`, or all rooms.
-    fn some_rooms(&self, only: Option<&str>) -> impl Iterator<Item = (&String, &Room)> {
+    fn some_rooms(&self, only: Option<&str>) -> impl Iterator<Item = (&RoomId, &Room)> {
         self.rooms
             .range::<str, _>(only.map_or((Unbounded, Unbounded), |it| (Included(it), Included(it))))
     }
@@ -459,7 +459,7 @@ impl MessageStorage {
         if !self.rooms.contains_key(room_id) {
             let room = Room::new(self.cache.clone(), self.block_bytes.is_some());
             self.rooms.insert(room_id.into(), room);
-            self.public.extend(partners(room_id).is_none().then(|| room_id.to_string()));
+            self.public.extend(partners(room_id).is_none().then(|| room_id.into()));
         }
         let room = self.rooms.get_mut(room_id).expect("it is there, since above at the latest");
         let (amount, before, old_tail) = (room.amount(), room.last(), room.tail().head.first);
@@ -476,7 +476,7 @@ impl MessageStorage {
             _ => {}
         }
         if now != before {
-            let move_up = |rooms: &mut BTreeMap<Index, String>| {
+            let move_up = |rooms: &mut BTreeMap<Index, RoomId>| {
                 let known = rooms.remove(&before);
                 rooms.insert(now, known.unwrap_or_else(|| room_id.into()));
             };

@@ -20,6 +20,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Effect, Overview, ReplicatedStorage};
 use crate::domain::ids::{Name, partners};
+use crate::domain::{RoomId, UserId};
 use crate::protocol::Message;
 
 /// The `message_id` of an entry that converts names and keeps them apart.
@@ -103,7 +104,7 @@ impl<'a> Overview<'a> {
         let has_conversations = !self.0.old_names.are_in_use();
         let is_valid =
             |name: &str| Name::is_valid(name) || has_conversations && partners(name).is_some();
-        !self.users().chain(self.0.rooms().map(String::as_str)).all(is_valid)
+        !self.users().chain(self.0.rooms().map(RoomId::as_str)).all(is_valid)
     }
 
     /// The names of all users; a name may appear several times.
@@ -113,7 +114,7 @@ impl<'a> Overview<'a> {
             .people
             .accounts()
             .keys()
-            .map(String::as_str)
+            .map(UserId::as_str)
             .chain(sessions)
             .chain(self.0.messages.senders())
     }
@@ -137,7 +138,7 @@ impl ReplicatedStorage {
             return Effect::Nothing;
         }
         if keeps_apart {
-            let rooms = self.rooms().map(String::as_str);
+            let rooms = self.rooms().map(RoomId::as_str);
             self.old_names.rooms = to_keep_apart(rooms, |_| false);
             self.old_names.users =
                 to_keep_apart(Overview(self).users(), |it| self.people.has_account(it));

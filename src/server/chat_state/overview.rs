@@ -6,8 +6,8 @@ use super::ReplicatedStorage;
 use super::files::{KnownFile, Owner};
 use super::marks::Followed;
 use super::store::{MessageStore, Read};
-use crate::domain::Index;
 use crate::domain::ids::partners;
+use crate::domain::{Index, RoomId};
 use crate::protocol::content::{
     InboxItem, ListedRoom, Notify, Reason, StorageStatus, UnreadThread,
 };
@@ -38,7 +38,7 @@ impl<'a> Overview<'a> {
     }
 
     /// The rooms that the account of `session` follows, and its conversations.
-    pub(crate) fn listed_rooms(self, session: &str) -> impl Iterator<Item = &'a String> {
+    pub(crate) fn listed_rooms(self, session: &str) -> impl Iterator<Item = &'a RoomId> {
         let followed = self.0.marks.followed_by(self.0.people.account_of(session).0);
         let readable = followed.filter(move |room_id| self.0.may_read(session, room_id));
         readable.chain(self.0.rights().readable_conversations(session, 0).1)

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{Denial, Login, Noted, Now, People, Relation};
-use crate::domain::{Index, TokenId};
+use crate::domain::{Index, TokenId, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::Subscription;
 use crate::protocol::content::login::Passwords;
@@ -34,7 +34,7 @@ impl fmt::Debug for PushKey {
 pub(crate) struct Subscribed {
     /// The index of the entry that made it. Earlier messages are not pushed.
     pub(crate) id: Index,
-    pub(crate) user: String,
+    pub(crate) user: UserId,
     /// `checked` and `token` are its [`Login`].
     checked: Index,
     token: Option<TokenId>,
@@ -57,9 +57,9 @@ pub(crate) struct Pushes {
     /// By id. The login of some may be over.
     pub(crate) subscribed: BTreeMap<Index, Arc<Subscribed>>,
     /// An index of `subscribed`.
-    by_user: Relation<String, Index>,
+    by_user: Relation<UserId, Index>,
     /// The users whose logins may have ended since their subscriptions were checked. No part of the replicated state.
-    unchecked: BTreeSet<String>,
+    unchecked: BTreeSet<UserId>,
 }
 
 impl Pushes {

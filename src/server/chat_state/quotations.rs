@@ -2,10 +2,10 @@
 
 use super::store::{MessageStore, Read};
 use super::{Overview, ReplicatedStorage};
-use crate::domain::Index;
 use crate::domain::hash::hash_of;
 use crate::domain::ids::partners;
 use crate::domain::visible::visible;
+use crate::domain::{Index, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::quotation::{Quotation, Quoted, QuotedMessage, Reference};
 
@@ -147,10 +147,10 @@ impl Quotations<'_> {
     pub(crate) fn has_outsiders(self, source: &str, target: &str) -> bool {
         let rights = self.0.rights();
         let mut readers = rights.members(target).to_vec();
-        readers.extend(partners(target).into_iter().flat_map(<[&str; 2]>::from).map(String::from));
+        readers.extend(partners(target).into_iter().flat_map(<[&str; 2]>::from).map(UserId::from));
         // The empty name stands for a person who has not joined yet.
         let is_public = partners(target).is_none() && !self.0.rooms.is_private(target);
-        readers.extend(is_public.then(String::new));
+        readers.extend(is_public.then(UserId::default));
         source != target && readers.iter().any(|user| !rights.sees_quotations_of(user, source))
     }
 }

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rights;
+use crate::domain::UserId;
 use crate::domain::mentions::{CHANNEL, HERE, Mention, TEXT_BYTES_MAX, names_in};
 use crate::protocol::content::reach::{Missed, Reach, Why};
 
@@ -18,8 +19,8 @@ impl<'a> Rights<'a> {
         let mentions = self.people.each_mention(text);
         let names = names_in(&mentions);
         let grouped = self.people.members_of_groups(&names);
-        let counted: BTreeSet<&String> = names.iter().chain(&grouped).collect();
-        let why_missed = |user: &String| match self.people.account(user) {
+        let counted: BTreeSet<&UserId> = names.iter().chain(&grouped).collect();
+        let why_missed = |user: &UserId| match self.people.account(user) {
             Some(account) if account.is_disabled => Some(Why::Disabled),
             _ if !self.is_notified(user, room_id) => Some(Why::NotInRoom),
             _ => (!counted.contains(user)).then_some(Why::TooMany),
@@ -29,7 +30,7 @@ impl<'a> Rights<'a> {
         let (unknown, known): (Vec<_>, Vec<_>) =
             mentions.iter().partition(|mention| matches!(mention, Mention::Unknown(_)));
         for mention in known.into_iter().chain(unknown) {
-            let (Mention::Name(typed) | Mention::Shared(typed) | Mention::Unknown(typed)) = mention;
+            let typed = mention.text();
             if !seen.insert(typed) || missed.len() >= MISSED_MAX {
                 continue;
             }
@@ -58,7 +59,7 @@ impl<'a> Rights<'a> {
             }
             missed.extend(misses.into_iter().map(|(why, users)| {
                 let users = users.into_iter().take(USERS_MAX).cloned().collect();
-                Missed { mention: typed.clone(), why, users }
+                Missed { mention: typed.into(), why, users }
             }));
         }
         let unread = &text[text.floor_char_boundary(TEXT_BYTES_MAX)..];
@@ -69,7 +70,7 @@ impl<'a> Rights<'a> {
     }
 
     /// The accounts that `mention` can mean, among those of which `sender` may know.
-    fn users_meant<'b>(self, sender: &str, mention: &'b Mention) -> Vec<&'b String>
+    fn users_meant<'b>(self, sender: &str, mention: &'b Mention) -> Vec<&'b UserId>
     where
         'a: 'b,
     {

@@ -10,7 +10,7 @@ use super::rooms::RoomRules;
 use super::rooms::removals::Removal;
 use super::store::{Count, MessageStore, Needs, WhichRooms};
 use super::{Account, Erasure, ReplicatedStorage, Session};
-use crate::domain::{Index, TokenId};
+use crate::domain::{Index, RoomId, TokenId, UserId};
 use crate::protocol::Entry;
 use crate::protocol::content::{Rule, Statistics};
 
@@ -41,7 +41,7 @@ impl ReplicatedStorage {
     }
 
     /// The rooms with messages, by name.
-    pub fn rooms(&self) -> impl Iterator<Item = &String> {
+    pub fn rooms(&self) -> impl Iterator<Item = &RoomId> {
         self.messages.history().rooms(WhichRooms::All)
     }
 
@@ -49,7 +49,7 @@ impl ReplicatedStorage {
     pub(crate) fn rooms_in(
         &self,
         names: (Bound<&str>, Bound<&str>),
-    ) -> impl Iterator<Item = &String> {
+    ) -> impl Iterator<Item = &RoomId> {
         self.messages.history().rooms(WhichRooms::Public(names))
     }
 
@@ -77,7 +77,7 @@ impl ReplicatedStorage {
     }
 
     /// The moderators of `room_id`, by name.
-    pub(crate) fn moderators(&self, room_id: &str) -> impl Iterator<Item = &String> {
+    pub(crate) fn moderators(&self, room_id: &str) -> impl Iterator<Item = &UserId> {
         self.rights().moderators(room_id)
     }
 
@@ -157,7 +157,7 @@ impl ReplicatedStorage {
         &self,
         after: &str,
         most: usize,
-    ) -> impl Iterator<Item = (&String, &Account)> {
+    ) -> impl Iterator<Item = (&UserId, &Account)> {
         self.people.accounts_after(after, most)
     }
 

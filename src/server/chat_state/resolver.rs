@@ -12,6 +12,7 @@ use super::{Access, Denial, People, RoomEditor};
 use crate::domain::ids::Name;
 use crate::domain::input::name::ID_MARK;
 use crate::domain::shown_names::key_of;
+use crate::domain::{RoomId, UserId};
 use crate::protocol::content::resolve::Prefer;
 
 /// `typed` without its `sign`, in the form in which titles and display names are stored.
@@ -22,8 +23,8 @@ fn bare(typed: &str, sign: char) -> String {
 
 /// The rooms among `lists` that have a title, with that title.
 fn titles_of<'a>(
-    lists: impl Iterator<Item = (&'a String, &'a Access)>,
-) -> impl Iterator<Item = (&'a String, &'a String)> {
+    lists: impl Iterator<Item = (&'a RoomId, &'a Access)>,
+) -> impl Iterator<Item = (&'a RoomId, &'a String)> {
     lists.map(|(id, list)| (id, &list.about.title)).filter(|(_, title)| !title.is_empty())
 }
 
@@ -34,14 +35,14 @@ impl Rooms {
         typed: &str,
         prefer: Prefer,
         are_known: impl Fn(&str) -> bool,
-    ) -> Vec<String> {
+    ) -> Vec<RoomId> {
         let name = bare(typed, '#');
         if let Some(id) = name.strip_prefix(ID_MARK).map(str::to_ascii_lowercase) {
-            return Vec::from_iter(Some(id).filter(|id| are_known(id)));
+            return Vec::from_iter(Some(id).filter(|id| are_known(id)).map(RoomId::from));
         }
         let mut shown = self.shown_as(&name, &are_known);
         // A room of version 0.1 is also found by the name that it had then.
-        let ids = [name.to_ascii_lowercase(), Name::of_old(&name).into()];
+        let ids: [RoomId; 2] = [name.to_ascii_lowercase().into(), Name::of_old(&name).into()];
         let Some(id) = ids.into_iter().find(|id| are_known(id)) else { return shown };
         // Two sites may have chosen one title during a cut. Text for the private room must not reach the public one.
         let has_private_twin = !self.is_private(&id)
@@ -58,13 +59,13 @@ impl Rooms {
     }
 
     /// The rooms that `exist` and are shown as `title`. One without a title is shown by its id.
-    fn shown_as(&self, title: &str, exist: impl Fn(&str) -> bool) -> Vec<String> {
+    fn shown_as(&self, title: &str, exist: impl Fn(&str) -> bool) -> Vec<RoomId> {
         let key = key_of(title);
         let titles = titles_of(self.lists_with(Property::Title(key.clone())));
         let titled = titles.filter(|(_, title)| key_of(title) == key).map(|(id, _)| id);
-        let untitled =
-            Some(&key).filter(|id| Name::is_valid(id) && self.about(id).title.is_empty());
-        titled.chain(untitled).filter(|id| exist(id)).cloned().collect()
+        let untitled = Some(RoomId::from(&key))
+            .filter(|id| Name::is_valid(id) && self.about(id).title.is_empty());
+        titled.cloned().chain(untitled).filter(|id| exist(id)).collect()
     }
 
     /// Another room among those that `exist`, which `room_id` would look like if it got `title`.
@@ -73,7 +74,7 @@ impl Rooms {
         room_id: &str,
         title: &str,
         exist: impl Fn(&str) -> bool,
-    ) -> Option<String> {
+    ) -> Option<RoomId> {
         // Rooms of earlier versions may share a title, and can keep it.
         if self.about(room_id).title == title {
             return None;
@@ -83,7 +84,7 @@ impl Rooms {
     }
 
     /// A private room of another site that has `title`. This site knows only that room's titles, the present one last.
-    pub(crate) fn namesake_elsewhere(&self, room_id: &str, title: &str) -> Option<String> {
+    pub(crate) fn namesake_elsewhere(&self, room_id: &str, title: &str) -> Option<RoomId> {
         if self.about(room_id).title == title {
             return None;
         }
@@ -104,7 +105,7 @@ impl Rooms {
     }
 
     /// The room whose present or former title a client has taken for the id `room_id`. Older clients convert a title that is no valid id.
-    pub(crate) fn mistaken_for(&self, room_id: &str) -> Option<&String> {
+    pub(crate) fn mistaken_for(&self, room_id: &str) -> Option<&RoomId> {
         let has_checksum = room_id.rsplit_once('-').is_some_and(|(_, end)| end.len() == 8);
         let fits = |title: &str| {
             key_of(title) == room_id || has_checksum && *Name::of_old(title) == *room_id
@@ -141,7 +142,7 @@ impl RoomEditor<'_> {
 impl People {
     /// The accounts that `typed` means. Anybody can choose any display name, so a user name counts first.
     /// Only the accounts that `are_known` count, so another one hides no namesake.
-    pub(crate) fn named(&self, typed: &str, are_known: impl Fn(&str) -> bool) -> Vec<String> {
+    pub(crate) fn named(&self, typed: &str, are_known: impl Fn(&str) -> bool) -> Vec<UserId> {
         let name = bare(typed, '@');
         match Name::of_old(&name) {
             user if self.has_account(&user) && are_known(&user) => vec![user.into()],
@@ -154,7 +155,7 @@ impl People {
         &self,
         text: &'a str,
         are_known: impl Fn(&str) -> bool,
-    ) -> Option<(&'a str, Vec<&String>)> {
+    ) -> Option<(&'a str, Vec<&UserId>)> {
         let is_group =
             |name: &str| self.group(name).is_some_and(|all| all.iter().any(|user| are_known(user)));
         let is_user = |name: &str| self.has_account(name) && are_known(name) || is_group(name);
@@ -163,20 +164,20 @@ impl People {
     }
 
     /// The display name with which `text` begins, after an `@`, and the accounts that have it.
-    pub(crate) fn shown_at<'a>(&self, text: &'a str) -> Option<(&'a str, Vec<&String>)> {
+    pub(crate) fn shown_at<'a>(&self, text: &'a str) -> Option<(&'a str, Vec<&UserId>)> {
         let name =
             self.shown().leading(text, |it| self.has_account(it) || self.group(it).is_some())?;
         Some((name, self.shown_as(name)))
     }
 
     /// The accounts with the display name `name`. Disabled ones count only if there is no other.
-    pub(super) fn shown_as(&self, name: &str) -> Vec<&String> {
+    pub(super) fn shown_as(&self, name: &str) -> Vec<&UserId> {
         self.known_as(name, |_| true)
     }
 
     /// The same among the accounts that `are_known`.
-    fn known_as(&self, name: &str, are_known: impl Fn(&str) -> bool) -> Vec<&String> {
-        let is_disabled = |user: &&String| self.account(user).is_some_and(|it| it.is_disabled);
+    fn known_as(&self, name: &str, are_known: impl Fn(&str) -> bool) -> Vec<&UserId> {
+        let is_disabled = |user: &&UserId| self.account(user).is_some_and(|it| it.is_disabled);
         let known = self.shown().bearers(name).filter(|user| are_known(user));
         let (disabled, others): (Vec<_>, _) = known.partition(is_disabled);
         if others.is_empty() { disabled } else { others }

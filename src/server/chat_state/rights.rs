@@ -19,8 +19,8 @@ use super::rooms::members::{MemberNames, Rank};
 use super::rooms::{Rooms, old_lists};
 use super::store::{MessageStore, WhichRooms};
 use super::{Denial, MessageStorage, People};
-use crate::domain::Index;
 use crate::domain::ids::{conversation, partner, partners};
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::{Role, Rule};
 
 /// Answers the questions about rights.
@@ -150,7 +150,7 @@ impl<'a> Rights<'a> {
     }
 
     /// The room's own moderators, by name.
-    pub(crate) fn moderators(self, room_id: &str) -> impl Iterator<Item = &'a String> + use<'a> {
+    pub(crate) fn moderators(self, room_id: &str) -> impl Iterator<Item = &'a UserId> + use<'a> {
         let members = self.rooms.records(room_id).filter(|it| it.1.moderates).map(|it| it.0);
         let others = self.rooms.rules(room_id).into_iter().flat_map(|it| it.moderators.keys());
         members
@@ -217,7 +217,7 @@ impl<'a> Rights<'a> {
         self,
         session: &str,
         after: Index,
-    ) -> (Index, impl Iterator<Item = &'a String> + use<'a>) {
+    ) -> (Index, impl Iterator<Item = &'a RoomId> + use<'a>) {
         let user = self.people.session(session).map_or("", |known| &known.user);
         let after = after.max(self.people.reads_since(session).unwrap_or(Index::MAX));
         (after, self.messages.history().rooms(WhichRooms::Conversations { user, after }))

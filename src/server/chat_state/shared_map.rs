@@ -9,25 +9,27 @@ use std::ops::Deref;
 use rpds::RedBlackTreeMapSync;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::domain::ids::Id;
+
 /// See the module. It is read like a [`BTreeMap`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SharedMap<V>(RedBlackTreeMapSync<String, V>);
+pub(crate) struct SharedMap<K: Id, V>(RedBlackTreeMapSync<K, V>);
 
-impl<V> Default for SharedMap<V> {
+impl<K: Id, V> Default for SharedMap<K, V> {
     fn default() -> Self {
         Self(RedBlackTreeMapSync::new_sync())
     }
 }
 
-impl<V> Deref for SharedMap<V> {
-    type Target = RedBlackTreeMapSync<String, V>;
+impl<K: Id, V> Deref for SharedMap<K, V> {
+    type Target = RedBlackTreeMapSync<K, V>;
 
     fn deref(&self) -> &Self::Target {
         &self.0
     }
 }
 
-impl<V> SharedMap<V> {
+impl<K: Id, V> SharedMap<K, V> {
     pub(crate) fn len(&self) -> usize {
         self.0.size()
     }
@@ -37,7 +39,7 @@ impl<V> SharedMap<V> {
     }
 }
 
-impl<V: Clone> SharedMap<V> {
+impl<K: Id, V: Clone> SharedMap<K, V> {
     pub(crate) fn get_mut(&mut self, name: &str) -> Option<&mut V> {
         self.0.get_mut(name)
     }
@@ -53,7 +55,7 @@ impl<V: Clone> SharedMap<V> {
         self.get_mut(name).expect("it was added")
     }
 
-    pub(crate) fn insert(&mut self, name: String, value: V) {
+    pub(crate) fn insert(&mut self, name: K, value: V) {
         self.0.insert_mut(name, value);
     }
 
@@ -64,15 +66,15 @@ impl<V: Clone> SharedMap<V> {
     }
 }
 
-impl<V: Serialize> Serialize for SharedMap<V> {
+impl<K: Id, V: Serialize> Serialize for SharedMap<K, V> {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         to.collect_map(self.0.iter())
     }
 }
 
-impl<'de, V: Deserialize<'de>> Deserialize<'de> for SharedMap<V> {
+impl<'de, K: Id, V: Deserialize<'de>> Deserialize<'de> for SharedMap<K, V> {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        Ok(Self(BTreeMap::<String, V>::deserialize(from)?.into_iter().collect()))
+        Ok(Self(BTreeMap::<K, V>::deserialize(from)?.into_iter().collect()))
     }
 }
 
@@ -82,7 +84,8 @@ mod tests {
 
     #[test]
     fn a_copy_keeps_its_values_and_shares_the_unchanged_ones() {
-        let mut map: SharedMap<u32> = serde_json::from_str(r#"{"c":3,"a":1,"b":2}"#).unwrap();
+        let mut map: SharedMap<crate::domain::UserId, u32> =
+            serde_json::from_str(r#"{"c":3,"a":1,"b":2}"#).unwrap();
         let copy = map.clone();
         *map.get_mut("a").unwrap() = 7;
         *map.or_default("d") += 4;

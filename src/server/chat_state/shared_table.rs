@@ -7,19 +7,21 @@ use std::collections::BTreeMap;
 use foldhash::fast::RandomState;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-type Trie<V> = rpds::HashTrieMapSync<String, V, RandomState>;
+use crate::domain::ids::Id;
+
+type Trie<K, V> = rpds::HashTrieMapSync<K, V, RandomState>;
 
 /// See the module. No method reveals the order of the hashes, which differs between servers.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct SharedTable<V>(Trie<V>);
+pub(crate) struct SharedTable<K: Id, V>(Trie<K, V>);
 
-impl<V> Default for SharedTable<V> {
+impl<K: Id, V> Default for SharedTable<K, V> {
     fn default() -> Self {
         Self(Trie::default())
     }
 }
 
-impl<V> SharedTable<V> {
+impl<K: Id, V> SharedTable<K, V> {
     pub(crate) fn len(&self) -> usize {
         self.0.size()
     }
@@ -32,7 +34,7 @@ impl<V> SharedTable<V> {
         self.0.get(name)
     }
 
-    pub(crate) fn get_key_value(&self, name: &str) -> Option<(&String, &V)> {
+    pub(crate) fn get_key_value(&self, name: &str) -> Option<(&K, &V)> {
         self.0.get_key_value(name)
     }
 
@@ -40,33 +42,33 @@ impl<V> SharedTable<V> {
         self.0.contains_key(name)
     }
 
-    pub(crate) fn insert(&mut self, name: String, value: V) {
+    pub(crate) fn insert(&mut self, name: K, value: V) {
         self.0.insert_mut(name, value);
     }
 
     /// The entries for whose values the condition `holds`, by name.
-    fn sorted_where(&self, holds: impl Fn(&V) -> bool) -> std::vec::IntoIter<(&String, &V)> {
+    fn sorted_where(&self, holds: impl Fn(&V) -> bool) -> std::vec::IntoIter<(&K, &V)> {
         let mut entries: Vec<_> = self.0.iter().filter(|(_, value)| holds(value)).collect();
         entries.sort_unstable_by_key(|(name, _)| *name);
         entries.into_iter()
     }
 
     /// All entries, by name.
-    pub(crate) fn iter(&self) -> impl Iterator<Item = (&String, &V)> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
         self.sorted_where(|_| true)
     }
 
-    pub(crate) fn keys(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &K> {
         self.iter().map(|(name, _)| name)
     }
 
     /// The names of the values for which the condition `holds`. Looks at all values.
-    pub(crate) fn names_where(&self, holds: impl Fn(&V) -> bool) -> Vec<String> {
+    pub(crate) fn names_where(&self, holds: impl Fn(&V) -> bool) -> Vec<K> {
         self.sorted_where(holds).map(|(name, _)| name.clone()).collect()
     }
 }
 
-impl<V: Clone> SharedTable<V> {
+impl<K: Id, V: Clone> SharedTable<K, V> {
     pub(crate) fn get_mut(&mut self, name: &str) -> Option<&mut V> {
         self.0.get_mut(name)
     }
@@ -95,20 +97,20 @@ impl<V: Clone> SharedTable<V> {
         mut change: impl FnMut(&mut V),
     ) {
         for name in self.names_where(holds) {
-            self.get_mut(&name).into_iter().for_each(&mut change);
+            self.get_mut(name.borrow()).into_iter().for_each(&mut change);
         }
     }
 }
 
-impl<V: Serialize> Serialize for SharedTable<V> {
+impl<K: Id, V: Serialize> Serialize for SharedTable<K, V> {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         to.collect_map(self.iter())
     }
 }
 
-impl<'de, V: Deserialize<'de>> Deserialize<'de> for SharedTable<V> {
+impl<'de, K: Id, V: Deserialize<'de>> Deserialize<'de> for SharedTable<K, V> {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        Ok(Self(BTreeMap::<String, V>::deserialize(from)?.into_iter().collect()))
+        Ok(Self(BTreeMap::<K, V>::deserialize(from)?.into_iter().collect()))
     }
 }
 
@@ -118,7 +120,8 @@ mod tests {
 
     #[test]
     fn a_copy_keeps_its_values_and_all_walks_go_by_name() {
-        let mut table: SharedTable<u32> = serde_json::from_str(r#"{"c":3,"a":1,"b":2}"#).unwrap();
+        let mut table: SharedTable<crate::domain::UserId, u32> =
+            serde_json::from_str(r#"{"c":3,"a":1,"b":2}"#).unwrap();
         let copy = table.clone();
         table.change_where(|value| *value == 1, |value| *value = 7);
         *table.or_default("d") += 4;
@@ -126,7 +129,7 @@ mod tests {
         assert_eq!(serde_json::to_string(&table).unwrap(), r#"{"a":7,"c":3,"d":4}"#);
         assert_eq!(serde_json::to_string(&copy).unwrap(), r#"{"a":1,"b":2,"c":3}"#);
         assert!(std::ptr::eq(table.get("c").unwrap(), copy.get("c").unwrap()));
-        (0..100).for_each(|number| table.insert(number.to_string(), number));
+        (0..100).for_each(|number| table.insert(number.to_string().into(), number));
         assert!(table.keys().is_sorted() && table.names_where(|value| *value > 5).is_sorted());
     }
 }

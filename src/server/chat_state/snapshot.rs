@@ -54,7 +54,7 @@ use super::{
     Access, Account, Erasure, Now, People, ReplicatedStorage, Session, SharedMap, SharedTable,
 };
 use crate::domain::checked::from_json;
-use crate::domain::{Incarnation, Index};
+use crate::domain::{Incarnation, Index, RoomId, UserId};
 use crate::protocol::content::SessionPresence;
 use crate::protocol::content::ancestry::terms::TermEnds;
 use crate::storage::PackedBytes;
@@ -82,9 +82,9 @@ struct Head {
     digest: u32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     chain: Option<Link>,
-    accounts: SharedTable<Account>,
+    accounts: SharedTable<UserId, Account>,
     #[serde(default, skip_serializing_if = "SharedMap::is_empty")]
-    access: SharedMap<Access>,
+    access: SharedMap<RoomId, Access>,
     /// The time of the last message that was dropped.
     #[serde(default)]
     forgotten_ms: u64,
@@ -164,16 +164,16 @@ impl SavedTeam {
 #[serde(rename_all = "snake_case")]
 enum Line<'a> {
     Session(String, SavedSession),
-    User(String, Arc<Notes>),
-    AccountRooms(String, Arc<AccountRooms>),
+    User(UserId, Arc<Notes>),
+    AccountRooms(UserId, Arc<AccountRooms>),
     File(Index, Arc<KnownFile>),
     Push(SavedPush),
-    Rules(String, Arc<RoomRules>),
-    Members(String, Arc<Members>),
+    Rules(RoomId, Arc<RoomRules>),
+    Members(RoomId, Arc<Members>),
     Online(String, Online),
     /// There is one for each message, so the name of the room is borrowed for writing.
     Place(Cow<'a, str>, Saved),
-    Forgotten(String, Index),
+    Forgotten(RoomId, Index),
 }
 
 /// A session that is online, or away for a while.
@@ -197,11 +197,11 @@ pub struct FrozenStorage {
     head: Head,
     /// In no order.
     sessions: Vec<Arc<Session>>,
-    notes: SharedTable<Arc<Notes>>,
-    rules: SharedTable<Arc<RoomRules>>,
-    members: SharedTable<Arc<Members>>,
+    notes: SharedTable<UserId, Arc<Notes>>,
+    rules: SharedTable<RoomId, Arc<RoomRules>>,
+    members: SharedTable<RoomId, Arc<Members>>,
     files: BTreeMap<Index, Arc<KnownFile>>,
-    account_rooms: SharedTable<Arc<AccountRooms>>,
+    account_rooms: SharedTable<UserId, Arc<AccountRooms>>,
     pushes: Vec<SavedPush>,
     online: BTreeMap<String, Online>,
     rooms: FrozenRooms,

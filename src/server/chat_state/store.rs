@@ -17,7 +17,7 @@
 use std::ops::Bound;
 
 use super::messages::details::Details;
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 use crate::protocol::Message;
 use crate::protocol::content::{Cause, RoomStatistics};
 use crate::storage::history::BlockId;
@@ -97,7 +97,7 @@ pub(crate) trait MessageStore {
     fn count(&self, count: Count) -> u64;
 
     /// The names of rooms that have or had messages.
-    fn rooms(&self, rooms: WhichRooms) -> Box<dyn Iterator<Item = &String> + '_>;
+    fn rooms(&self, rooms: WhichRooms) -> Box<dyn Iterator<Item = &RoomId> + '_>;
 
     /// The numbers of a room; `None` if it never had a message.
     fn summary(&self, room_id: &str) -> Option<RoomSummary>;

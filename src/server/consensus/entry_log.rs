@@ -230,8 +230,8 @@ impl EntryLog {
 
 /// The approximate size of an entry on the wire, in bytes.
 pub(crate) fn size_of_entry(entry: &Message) -> usize {
-    let texts = [&entry.message_id, &entry.sender_id, &entry.room_id];
-    150 + texts.map(String::len).iter().sum::<usize>() + entry.content.text_or_json().len()
+    let texts = [entry.message_id.as_str(), &entry.sender_id, &entry.room_id];
+    150 + texts.map(str::len).iter().sum::<usize>() + entry.content.text_or_json().len()
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::domain::{NodeId, VectorClock};
+use crate::domain::{NodeId, RoomId, UserId, VectorClock};
 use crate::network::ConnId;
 use crate::network::fairness::Bucket;
 use crate::protocol::{Code, Event, Message, Refusal, Wait};
@@ -74,7 +74,7 @@ pub(crate) struct Conn {
     /// The work that it requested.
     pub(crate) work: Bucket,
     /// The user as whom its client has logged in.
-    pub(crate) login: Option<Arc<str>>,
+    pub(crate) login: Option<UserId>,
 }
 
 /// A request that cannot be handled yet. Its connection is not read.
@@ -117,14 +117,14 @@ pub(crate) struct LocalClient {
     /// Its connection.
     pub(crate) conn: ConnId,
     /// The user's name.
-    pub(crate) user: Arc<str>,
+    pub(crate) user: UserId,
     /// Whether it has a secret, with which it can resume its session.
     pub(crate) may_return: bool,
     /// Design `ring`: the size of its unacknowledged messages, in bytes.
     pub(crate) waiting_bytes: usize,
     /// For each room joined with a gap, what the client was shown by other servers. Removed once this server can show
     /// it too.
-    pub(crate) gaps: BTreeMap<String, VectorClock>,
+    pub(crate) gaps: BTreeMap<RoomId, VectorClock>,
 }
 
 impl Core {

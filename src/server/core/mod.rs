@@ -13,8 +13,8 @@ use std::time::Instant;
 
 use indexmap::IndexMap;
 
-use crate::domain::NodeId;
 use crate::domain::fast_map::FastHash;
+use crate::domain::{NodeId, RoomId};
 use crate::network::ConnId;
 use crate::protocol::Refusal;
 use crate::server::core::agenda::Agenda;
@@ -89,7 +89,7 @@ pub struct Core {
     pub servers: BTreeMap<NodeId, ServerInfo>,
     /// The rooms that have a copy here, in order of creation. A hash map, because one message looks its room up many
     /// times, and a tree compares several names for each lookup.
-    pub managed_rooms: IndexMap<String, Room>,
+    pub managed_rooms: IndexMap<RoomId, Room>,
     /// The election of a leader.
     pub election_module: Box<dyn Election>,
     /// Detects failed servers and clients.

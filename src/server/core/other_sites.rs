@@ -5,15 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use super::Core;
+use crate::domain::UserId;
 use crate::network::ConnId;
 use crate::server::step::Step;
 
 /// The people who are connected at each other site, and until when that is believed.
 #[derive(Debug, Default)]
-pub(crate) struct Elsewhere(BTreeMap<String, (BTreeSet<String>, Instant)>);
+pub(crate) struct Elsewhere(BTreeMap<String, (BTreeSet<UserId>, Instant)>);
 
 impl Elsewhere {
-    pub(crate) fn note(&mut self, site: String, users: BTreeSet<String>, until: Instant) {
+    pub(crate) fn note(&mut self, site: String, users: BTreeSet<UserId>, until: Instant) {
         self.0.insert(site, (users, until));
     }
 

@@ -20,7 +20,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use crate::domain::NodeId;
-use crate::domain::ids::{Name, partners};
+use crate::domain::ids::Name;
 use crate::network::ConnId;
 use crate::protocol::content::{Coordinator, Hello, Liveness, Release};
 use crate::protocol::peer::contents::Greeting;
@@ -244,7 +244,7 @@ pub(crate) fn has_valid_names(msg: &Message<PeerMessage>) -> bool {
     };
     // Only the replicated log has conversations.
     let is_private = (msg.seq.is_some() || matches!(msg.content, P::Typing(_)))
-        && partners(&msg.room_id).is_some();
+        && msg.room_id.partners().is_some();
     (msg.room_id.is_empty() || Name::is_valid(&msg.room_id) || is_private)
         && (!is_of_user || Name::is_valid(&msg.sender_id))
 }

@@ -9,6 +9,7 @@
 //! An account can have many sessions: a laptop and a phone. They share the name, and count as one member of a room. A name
 //! without an account belongs to one session at a time.
 
+use std::borrow::Borrow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
@@ -18,7 +19,7 @@ use indexmap::IndexMap;
 
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::fast_map::FastHash;
-use crate::domain::{Incarnation, NodeId};
+use crate::domain::{Incarnation, NodeId, RoomId, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::{Profile, SessionPresence};
 use crate::protocol::peer::contents::Passage;
@@ -48,13 +49,13 @@ pub struct Presence {
     /// A hash map, because a join looks up each member of the room. A snapshot shares the sessions while it is written.
     sessions: IndexMap<String, Arc<SessionInfo>, FastHash>,
     /// The sessions of each user name. More than one for an account, or while a clash is being resolved.
-    names: BTreeMap<String, Vec<String>>,
+    names: BTreeMap<UserId, Vec<String>>,
     /// The sessions that are away, so that a tick need not check all sessions.
     away: BTreeSet<String>,
     /// The sessions in each room.
-    rooms: BTreeMap<String, BTreeSet<Arc<str>>>,
+    rooms: BTreeMap<RoomId, BTreeSet<Arc<str>>>,
     /// How many of them are further sessions of the same users. Rooms without any are absent.
-    repeated: BTreeMap<String, usize>,
+    repeated: BTreeMap<RoomId, usize>,
     /// Who wants to know when a user comes or goes.
     pub watchers: Watchers,
     pub(crate) elsewhere: super::other_sites::Elsewhere,
@@ -204,7 +205,7 @@ impl Presence {
     }
 
     /// The users after the name `after` that have a session.
-    pub(crate) fn users_after(&self, after: &str) -> impl Iterator<Item = String> {
+    pub(crate) fn users_after(&self, after: &str) -> impl Iterator<Item = UserId> {
         let names = (Bound::Excluded(after), Bound::Unbounded);
         self.names.range::<str, _>(names).map(|(name, _)| name.clone())
     }
@@ -390,7 +391,7 @@ impl Presence {
         room_id: &str,
         after: &str,
         sessions_max: usize,
-    ) -> (Vec<String>, Option<String>) {
+    ) -> (Vec<UserId>, Option<String>) {
         let behind = (Bound::Excluded(after), Bound::Unbounded);
         let all = self.rooms.get(room_id).into_iter().flat_map(|all| all.range::<str, _>(behind));
         let (sessions, has_more) = first_page(all, sessions_max);
@@ -399,7 +400,7 @@ impl Presence {
             let first = self.sessions_of(user).iter().find(|id| self.is_in(id, room_id));
             (first.map(String::as_str) == Some(&***session)).then(|| user.clone())
         });
-        let mut users: Vec<String> = users.collect();
+        let mut users: Vec<UserId> = users.collect();
         users.sort_unstable();
         (users, sessions.last().filter(|_| has_more).map(ToString::to_string))
     }
@@ -423,7 +424,7 @@ impl Presence {
     pub(crate) fn rooms_in(
         &self,
         names: (Bound<&str>, Bound<&str>),
-    ) -> impl Iterator<Item = &String> {
+    ) -> impl Iterator<Item = &RoomId> {
         self.rooms.range::<str, _>(names).map(|(name, _)| name)
     }
 
@@ -443,8 +444,8 @@ impl Presence {
 }
 
 /// Adds `name` to a sorted list. False if it is there already.
-fn insert_sorted(names: &mut Vec<String>, name: &str) -> bool {
-    let place = names.binary_search_by(|known| known.as_str().cmp(name));
+fn insert_sorted<T: Borrow<str> + for<'a> From<&'a str>>(names: &mut Vec<T>, name: &str) -> bool {
+    let place = names.binary_search_by(|known| known.borrow().cmp(name));
     if let Err(place) = place {
         names.reserve_exact(1);
         names.insert(place, name.into());
@@ -453,8 +454,8 @@ fn insert_sorted(names: &mut Vec<String>, name: &str) -> bool {
 }
 
 /// Removes `name` from a sorted list. False if it is not there.
-fn remove_sorted(names: &mut Vec<String>, name: &str) -> bool {
-    let place = names.binary_search_by(|known| known.as_str().cmp(name));
+fn remove_sorted<T: Borrow<str>>(names: &mut Vec<T>, name: &str) -> bool {
+    let place = names.binary_search_by(|known| known.borrow().cmp(name));
     place.map(|place| names.remove(place)).is_ok()
 }
 

@@ -4,6 +4,7 @@
 //! most half a millisecond for the node's lock. When the budget is used up, the shell starts another step at once, but
 //! lets others take the lock in between.
 
+use crate::domain::RoomId;
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
 
@@ -43,7 +44,7 @@ impl StepBudget {
 }
 
 /// A session, and the room whose history it is being sent.
-pub(crate) type ReplayKey = (String, String);
+pub(crate) type ReplayKey = (String, RoomId);
 
 /// Takes turns between replays.
 #[derive(Debug, Default)]
@@ -85,7 +86,7 @@ pub(crate) fn count_of<T>(
     if replays.is_empty() {
         return 0;
     }
-    let first = (session.to_string(), room_id.unwrap_or_default().to_string());
+    let first = (session.to_string(), room_id.unwrap_or_default().into());
     if room_id.is_some() {
         return usize::from(replays.contains_key(&first));
     }

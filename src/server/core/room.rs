@@ -22,6 +22,7 @@ mod hold_back;
 pub use history::History;
 pub use hold_back::HoldBackQueue;
 
+use crate::domain::RoomId;
 use crate::domain::ids::NodeId;
 use crate::domain::timestamp;
 use crate::domain::vector_clock::VectorClock;
@@ -32,7 +33,7 @@ use crate::protocol::stamped_chat::{StampedChat, WrittenChat};
 #[derive(Clone, Debug, Default)]
 pub struct Room {
     /// The room's name.
-    pub room_id: String,
+    pub room_id: RoomId,
     /// The sessions in the room that are connected to this server. Sorted, since each CHAT looks up its session.
     pub client_ids: Vec<String>,
     /// Every delivered message, repeats included, in the order of delivery.
@@ -49,7 +50,7 @@ pub struct Room {
 
 impl Room {
     /// An empty room.
-    pub fn new(room_id: impl Into<String>) -> Self {
+    pub fn new(room_id: impl Into<RoomId>) -> Self {
         Self { room_id: room_id.into(), ..Self::default() }
     }
 

@@ -14,8 +14,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::domain::NodeId;
 use crate::domain::ids::Name;
+use crate::domain::{NodeId, RoomId, UserId};
 use crate::network::{ConnId, Frames};
 use crate::protocol::content::{ClientJoin, Leave, Presence, Profile};
 use crate::protocol::peer::contents::Passage;
@@ -45,10 +45,10 @@ const DEPARTURES_TOLD: usize = 500;
 #[derive(Debug)]
 pub(crate) struct Departure {
     session: String,
-    user: String,
+    user: UserId,
     logged_in: bool,
     leave: Leave,
-    rooms: std::vec::IntoIter<String>,
+    rooms: std::vec::IntoIter<RoomId>,
 }
 
 impl Core {
@@ -217,9 +217,9 @@ impl Core {
     fn departs(
         &mut self,
         session: &str,
-        (user, logged_in): (String, bool),
+        (user, logged_in): (UserId, bool),
         leave: Leave,
-        rooms: Vec<String>,
+        rooms: Vec<RoomId>,
     ) {
         let (session, rooms) = (session.into(), rooms.into_iter());
         self.agenda.departures.push_back(Departure { session, user, logged_in, leave, rooms });
@@ -434,8 +434,8 @@ impl Core {
     pub(crate) fn follow_rooms(
         &mut self,
         session: &str,
-        before: &[String],
-        now: &[String],
+        before: &[RoomId],
+        now: &[RoomId],
         step: &Step,
     ) {
         for room_id in before.iter().filter(|room_id| !now.contains(room_id)) {

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::domain::ids::Name;
+use crate::domain::{RoomId, UserId};
 use crate::network::ConnId;
 use crate::protocol::content::{Profile, UserStatus, Users, UsersRequest};
 use crate::protocol::peer::contents::Passage;
@@ -38,7 +39,8 @@ impl Core {
             let names = names.into_iter().take(USERS_TOLD).map(|name| name.to_ascii_lowercase());
             names
                 .filter(|name| Name::is_valid(name) && may_know(name))
-                .collect::<BTreeSet<String>>()
+                .map(UserId::from)
+                .collect::<BTreeSet<_>>()
         });
         if let Some(names) = names.as_ref().filter(|_| watch) {
             self.presence.watchers.watch(session, names.clone());
@@ -62,7 +64,7 @@ impl Core {
                 .collect()
         };
         let count = presence.count_users() as u64;
-        let users = Users { users, count, next, changed: false };
+        let users = Users { users, count, next: next.map(String::from), changed: false };
         let told = users.users.iter().map(|user| 1 + user.rooms.len()).sum();
         request.reply(self, Event::Users(users));
         self.charge_told(conn, told, step);
@@ -99,7 +101,7 @@ impl Core {
     fn rooms_of(&self, user: &str) -> BTreeSet<&str> {
         let sessions = self.presence.sessions_of(user).iter();
         let infos = sessions.filter_map(|session| self.presence.get(session));
-        infos.flat_map(|info| &info.rooms).map(String::as_str).collect()
+        infos.flat_map(|info| &info.rooms).map(RoomId::as_str).collect()
     }
 
     /// The user `name`, and the first rooms of each session if they `are_wanted`. `None` if the user has no session.
@@ -113,7 +115,7 @@ impl Core {
         let sessions = || ids.iter().filter_map(|id| self.presence.get(id));
         let latest = sessions().min_by_key(|info| info.away_since.is_some())?;
         let told = if are_wanted { ROOMS_TOLD } else { 0 };
-        let rooms: BTreeSet<&String> =
+        let rooms: BTreeSet<&RoomId> =
             sessions().flat_map(|info| info.rooms.iter().take(told)).collect();
         let rooms = rooms.into_iter().take(told).cloned().collect();
         let mut user = UserStatus { rooms, ..latest.status() };

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use crate::domain::UserId;
 use crate::protocol::content::UserStatus;
 
 /// How many users that went are remembered.
@@ -11,20 +12,20 @@ const FORMER_MAX: usize = 500;
 #[derive(Debug, Default)]
 pub struct Watchers {
     /// The sessions here that watch each name.
-    by_name: BTreeMap<String, BTreeSet<String>>,
+    by_name: BTreeMap<UserId, BTreeSet<String>>,
     /// The names that each session watches.
-    by_session: BTreeMap<String, BTreeSet<String>>,
+    by_session: BTreeMap<String, BTreeSet<UserId>>,
     /// The sessions here that are told whenever an account enters or leaves one of their rooms: all that do not ask for PRESENCE.
     pub(crate) of_everybody: BTreeSet<String>,
     /// The watched names that came or went.
-    news: BTreeSet<String>,
+    news: BTreeSet<UserId>,
     /// The last users that went, the latest first.
     former: VecDeque<UserStatus>,
 }
 
 impl Watchers {
     /// From now on `session` watches `names`, and no others.
-    pub fn watch(&mut self, session: &str, names: BTreeSet<String>) {
+    pub fn watch(&mut self, session: &str, names: BTreeSet<UserId>) {
         for name in self.by_session.remove(session).unwrap_or_default() {
             if let Some(sessions) = self.by_name.get_mut(&name) {
                 sessions.remove(session);
@@ -42,7 +43,7 @@ impl Watchers {
     }
 
     /// The names that `session` watches.
-    pub(crate) fn watched_by(&self, session: &str) -> Option<&BTreeSet<String>> {
+    pub(crate) fn watched_by(&self, session: &str) -> Option<&BTreeSet<UserId>> {
         self.by_session.get(session)
     }
 
@@ -66,7 +67,7 @@ impl Watchers {
     }
 
     /// Takes the next name that came or went, with the sessions that watch it.
-    pub(crate) fn take_news(&mut self) -> Option<(String, Vec<String>)> {
+    pub(crate) fn take_news(&mut self) -> Option<(UserId, Vec<String>)> {
         let name = self.news.pop_first()?;
         let sessions = self.by_name.get(&name).into_iter().flatten().cloned().collect();
         Some((name, sessions))

@@ -246,9 +246,9 @@ impl<'a> Row<'a> {
     pub(in crate::server) fn said(&self) -> Option<(Cow<'a, str>, Cow<'a, str>)> {
         match self.texts() {
             Some([.., sender_id, text]) => Some((sender_id.into(), text.into())),
-            None => self
-                .to_message()
-                .map(|it| (it.sender_id.into(), it.content.text().to_string().into())),
+            None => self.to_message().map(|it| {
+                (String::from(it.sender_id).into(), it.content.text().to_string().into())
+            }),
         }
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::answering;
 use crate::client::servers::Servers;
 use crate::client::status_query::{QueryError, ask};
-use crate::domain::ClusterId;
+use crate::domain::{ClusterId, RoomId};
 use crate::error::StartError;
 use crate::protocol::content::settings::Report;
 use crate::protocol::{FromEvent, Request};
@@ -78,7 +78,7 @@ impl Neighbour {
     pub(super) fn stock(
         &self,
         subjects: &BTreeSet<Subject>,
-    ) -> Result<BTreeMap<String, (u64, bool)>, StartError> {
+    ) -> Result<BTreeMap<RoomId, (u64, bool)>, StartError> {
         let mut all = Stock { next: Some(String::new()), ..Stock::default() };
         while let Some(after) = all.next {
             let page: Stock =

@@ -12,8 +12,8 @@ use super::queries::directory::first_rooms;
 use super::queries::history::could_join;
 use super::upkeep::old_rules::ON_TRIAL;
 use super::{LogEngine, commands, is_used, keep_while_used, settings, sites};
-use crate::domain::NodeId;
 use crate::domain::ids::{Name, partners};
+use crate::domain::{NodeId, RoomId};
 use crate::protocol::content::settings::Report;
 use crate::protocol::content::{
     ClientJoin, ClusterStatus, DiskMark, Hello, JoinRoom, Limit, OrderStatus, Position, Release,
@@ -353,7 +353,7 @@ impl Engine for LogEngine {
         reader: Reader,
         after: &str,
         most: usize,
-    ) -> BTreeSet<String> {
+    ) -> BTreeSet<RoomId> {
         first_rooms(self, core, after, most, |name| self.may_know(core, reader, name))
     }
 

@@ -7,7 +7,7 @@ use super::queries::events::EventReaders;
 use super::queries::known_people::KnownPeople;
 use super::queries::{hints::Watching, hints::end_forbidden_watches, people::PAGE_MEMBERS};
 use super::{LogEngine, keep_while_used};
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 use crate::network::{ConnId, Frames};
 use crate::protocol::content::{Liveness, OldestVersion, ServerStatus, ServersChanged};
 use crate::protocol::{Event, Message, OptIn};
@@ -168,7 +168,7 @@ pub(super) fn send_messages(
     core: &Core,
     request: Incoming,
     answer: Message<Event>,
-    messages: &[(String, Index)],
+    messages: &[(RoomId, Index)],
 ) -> Read<usize> {
     let Incoming { conn, user, step, .. } = request;
     let messages = messages.iter().map(|(room_id, index)| (&**room_id, *index));
@@ -193,6 +193,6 @@ pub(super) fn send_messages(
 }
 
 /// The room and the index of each of `messages`, for [`send_messages`].
-pub(super) fn places_of(messages: &[Message]) -> Vec<(String, Index)> {
+pub(super) fn places_of(messages: &[Message]) -> Vec<(RoomId, Index)> {
     messages.iter().filter_map(|msg| Some((msg.room_id.clone(), msg.seq?))).collect()
 }

@@ -19,7 +19,7 @@ use super::commands::{handler_after, handler_of};
 use super::forwarding::{ForwardReceiver, Outgoing, Urgency};
 use super::notices::{accepts, deliver};
 use crate::domain::ids::partners;
-use crate::domain::{Index, NodeId};
+use crate::domain::{Index, NodeId, RoomId};
 use crate::network::{ConnId, Frames};
 use crate::protocol::{Change, ENVELOPE_BYTES, Entry, Event, Message, OptIn, PeerMessage, Refusal};
 use crate::server::chat_state::{Effect, SESSION_IDS_MAX};
@@ -120,7 +120,7 @@ impl Committed<'_> {
 /// What applied entries of one room have left to send: with a hundred members, each write to all of them costs more than all the rest.
 #[derive(Debug, Default)]
 struct Unsent {
-    room_id: String,
+    room_id: RoomId,
     /// The members here. `None` before the first message.
     receivers: Option<Vec<ConnId>>,
     /// For them.

@@ -1,6 +1,5 @@
 //! The chat as the state machine of the log: what [consensus](crate::server::consensus) has to ask about entries.
 
-use crate::domain::ids::partners;
 use crate::domain::timestamp::is_jump;
 use crate::domain::{Incarnation, Index, NodeId};
 use crate::protocol::content::TermStart;
@@ -44,8 +43,8 @@ fn count_for_step(entries: &[Entry]) -> usize {
 
 /// The sender of a message, unless it is private.
 fn public_author(entry: &Message) -> Option<String> {
-    let in_room = entry.is_chat() && partners(&entry.room_id).is_none();
-    in_room.then(|| entry.sender_id.clone())
+    let in_room = entry.is_chat() && entry.room_id.partners().is_none();
+    in_room.then(|| entry.sender_id.to_string())
 }
 
 impl RaftNode {

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::domain::NodeId;
+use crate::domain::{NodeId, RoomId};
 use crate::protocol::content::Heartbeat;
 use crate::protocol::{Message, PeerMessage};
 use crate::server::core::Core;
@@ -115,7 +115,7 @@ impl Ring {
     /// Stops replicating rooms that no client here has asked for recently.
     pub(crate) fn forget_unwanted_rooms(&mut self, core: &mut Core, step: &Step) {
         let over = self.wanted_rooms.iter().filter(|(_, at)| step.now >= **at + WANTED_MAX);
-        let over: Vec<String> = over.map(|(room_id, _)| room_id.clone()).collect();
+        let over: Vec<RoomId> = over.map(|(room_id, _)| room_id.clone()).collect();
         for room_id in over {
             self.wanted_rooms.remove(&room_id);
             self.reconcile_room(core, &room_id, step);
@@ -185,7 +185,7 @@ impl Ring {
         &mut self,
         core: &mut Core,
         step: &Step,
-        change: impl FnOnce(&mut MetadataStore, View) -> Vec<String>,
+        change: impl FnOnce(&mut MetadataStore, View) -> Vec<RoomId>,
     ) {
         let term = core.election_module.term().cloned();
         let view =

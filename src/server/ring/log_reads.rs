@@ -12,8 +12,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::domain::NodeId;
 use crate::domain::ids::Name;
+use crate::domain::{NodeId, RoomId};
 use crate::protocol::Message;
 use crate::protocol::old_names::renewed;
 use crate::server::core::Core;
@@ -39,14 +39,14 @@ pub(crate) enum Reader {
         /// The session.
         session: String,
         /// The room.
-        room_id: String,
+        room_id: RoomId,
     },
     /// A server whose copy of a room lacks messages.
     Server {
         /// The server.
         node_id: NodeId,
         /// The room.
-        room_id: String,
+        room_id: RoomId,
     },
 }
 

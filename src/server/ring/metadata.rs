@@ -26,7 +26,7 @@ use std::fmt;
 use indexmap::IndexMap;
 
 use crate::domain::ids::Name;
-use crate::domain::{NodeId, Term};
+use crate::domain::{NodeId, RoomId, Term};
 use crate::network::Transport;
 use crate::protocol::content::{MetadataContent, MetadataVersion};
 use crate::protocol::{Message, PeerMessage};
@@ -50,26 +50,26 @@ pub trait HeldRooms: fmt::Debug {
     fn messages(&self, room_id: &str) -> u64;
 
     /// All rooms with messages, and how many each has.
-    fn all(&self) -> BTreeMap<String, u64>;
+    fn all(&self) -> BTreeMap<RoomId, u64>;
 }
 
-impl HeldRooms for IndexMap<String, Room> {
+impl HeldRooms for IndexMap<RoomId, Room> {
     fn messages(&self, room_id: &str) -> u64 {
         self.get(room_id).map_or(0, |room| room.message_history.len() as u64)
     }
 
-    fn all(&self) -> BTreeMap<String, u64> {
+    fn all(&self) -> BTreeMap<RoomId, u64> {
         let held = self.iter().filter(|(_, room)| !room.message_history.is_empty());
         held.map(|(room_id, room)| (room_id.clone(), room.message_history.len() as u64)).collect()
     }
 }
 
-impl HeldRooms for BTreeMap<String, u64> {
+impl HeldRooms for BTreeMap<RoomId, u64> {
     fn messages(&self, room_id: &str) -> u64 {
         self.get(room_id).copied().unwrap_or_default()
     }
 
-    fn all(&self) -> BTreeMap<String, u64> {
+    fn all(&self) -> BTreeMap<RoomId, u64> {
         self.clone()
     }
 }
@@ -81,9 +81,9 @@ struct Leading {
     /// The version of the map that this leader started from. A Report with a higher version overrides it.
     inherited: Option<MetadataVersion>,
     /// Rooms that were assigned a host in this term. Older maps do not change them.
-    decided: BTreeSet<String>,
+    decided: BTreeSet<RoomId>,
     /// The last Report of each server: its rooms and the number of messages in each.
-    holders: BTreeMap<NodeId, BTreeMap<String, u64>>,
+    holders: BTreeMap<NodeId, BTreeMap<RoomId, u64>>,
     /// Servers that have not answered the last Collect yet.
     awaiting: BTreeSet<NodeId>,
 }
@@ -93,7 +93,7 @@ struct Leading {
 pub struct MetadataStore {
     /// This server.
     node: NodeId,
-    room_locations: BTreeMap<String, NodeId>,
+    room_locations: BTreeMap<RoomId, NodeId>,
     /// How many rooms each server hosts.
     hosted: BTreeMap<NodeId, usize>,
     version: Option<MetadataVersion>,
@@ -108,7 +108,7 @@ impl MetadataStore {
     }
 
     /// All known rooms, with their hosts.
-    pub fn room_locations(&self) -> &BTreeMap<String, NodeId> {
+    pub fn room_locations(&self) -> &BTreeMap<RoomId, NodeId> {
         &self.room_locations
     }
 
@@ -129,7 +129,7 @@ impl MetadataStore {
 
     /// This server was elected. It asks all servers for their Reports, and starts version (`term`, 1) from them.
     /// Returns the rooms whose host changed, like the functions below.
-    pub fn become_leader(&mut self, term: &Term, view: View, cm: &dyn Transport) -> Vec<String> {
+    pub fn become_leader(&mut self, term: &Term, view: View, cm: &dyn Transport) -> Vec<RoomId> {
         if self.leading.as_ref().is_some_and(|leading| leading.term == *term) {
             return Vec::new();
         }
@@ -151,7 +151,7 @@ impl MetadataStore {
 
     /// Leader: asks all servers which rooms they hold, after one failed or returned. When all have answered, rooms with
     /// a dead host get a live one.
-    pub fn collect(&mut self, view: View, cm: &dyn Transport) -> Vec<String> {
+    pub fn collect(&mut self, view: View, cm: &dyn Transport) -> Vec<RoomId> {
         let Some(leading) = &mut self.leading else { return Vec::new() };
         leading.awaiting = view.live.iter().filter(|id| **id != self.node).cloned().collect();
         if !leading.awaiting.is_empty() {
@@ -163,7 +163,7 @@ impl MetadataStore {
 
     /// Leader: assigns a host to every room without a live one, without waiting for missing Reports: the live server
     /// with the most messages of the room (of equals, the lowest id), or else the one with the fewest rooms.
-    pub fn rehome(&mut self, view: View, cm: &dyn Transport) -> Vec<String> {
+    pub fn rehome(&mut self, view: View, cm: &dyn Transport) -> Vec<RoomId> {
         if let Some(leading) = &mut self.leading {
             leading.awaiting.clear();
         }
@@ -177,7 +177,7 @@ impl MetadataStore {
         leader: &NodeId,
         view: View,
         cm: &dyn Transport,
-    ) -> Vec<String> {
+    ) -> Vec<RoomId> {
         if self.leading.is_some() {
             let host = self.find_host(room_id, view);
             return host.map_or_else(Vec::new, |host| self.update_metadata(room_id, &host, cm));
@@ -193,8 +193,8 @@ impl MetadataStore {
         room_id: &str,
         server: &NodeId,
         cm: &dyn Transport,
-    ) -> Vec<String> {
-        self.publish(BTreeMap::from([(room_id.to_string(), server.clone())]), None, cm)
+    ) -> Vec<RoomId> {
+        self.publish(BTreeMap::from([(room_id.into(), server.clone())]), None, cm)
     }
 
     /// Reports this server's rooms and its map to `leader`. The leader answers with the whole map if its version
@@ -214,7 +214,7 @@ impl MetadataStore {
         msg: &Message<PeerMessage>,
         view: View,
         cm: &dyn Transport,
-    ) -> Vec<String> {
+    ) -> Vec<RoomId> {
         let Ok(from) = msg.sender_id.parse::<NodeId>() else { return Vec::new() };
         let PeerMessage::MetadataUpdate(content) = &msg.content else { return Vec::new() };
         if from == self.node {
@@ -246,7 +246,7 @@ impl MetadataStore {
         from: &NodeId,
         view: View,
         cm: &dyn Transport,
-    ) -> Vec<String> {
+    ) -> Vec<RoomId> {
         let Some(leading) = self.leading.as_ref().filter(|_| Name::is_valid(room_id)) else {
             return Vec::new(); // The asker repeats it, to the leader that it knows by then.
         };
@@ -266,7 +266,7 @@ impl MetadataStore {
         (held, mut believed, version): Report,
         view: View,
         cm: &dyn Transport,
-    ) -> Vec<String> {
+    ) -> Vec<RoomId> {
         let Some(leading) = &mut self.leading else { return Vec::new() };
         if version > self.version {
             return Vec::new(); // A later leader's map: this one is about to learn of it.
@@ -287,7 +287,7 @@ impl MetadataStore {
         leading.holders.insert(from.clone(), held.collect());
         leading.awaiting.remove(from);
 
-        let taken_over: BTreeSet<String> = believed.keys().cloned().collect();
+        let taken_over: BTreeSet<RoomId> = believed.keys().cloned().collect();
         let mut changed = self.publish(believed, Some(from), cm);
         if let Some(leading) = &mut self.leading {
             // Hosts taken over from a Report are not final: a Report with a higher version may override them.
@@ -306,7 +306,7 @@ impl MetadataStore {
         (version, base, mut update): Update,
         view: View,
         cm: &dyn Transport,
-    ) -> Vec<String> {
+    ) -> Vec<RoomId> {
         // Stale: older than this map, or from a replaced leader.
         if self.version.as_ref() >= Some(&version) || view.term > Some(&version.term) {
             return Vec::new();
@@ -318,7 +318,7 @@ impl MetadataStore {
         self.leading = None; // Only a later leader's version can be higher than a leader's own.
         update.retain(|room_id, _| Name::is_valid(room_id));
         let moved = update.iter().filter(|(room_id, host)| self.host(room_id) != Some(host));
-        let mut changed: Vec<String> = moved.map(|(room_id, _)| room_id.clone()).collect();
+        let mut changed: Vec<RoomId> = moved.map(|(room_id, _)| room_id.clone()).collect();
         if base.is_none() {
             changed
                 .extend(self.room_locations.keys().filter(|r| !update.contains_key(*r)).cloned());
@@ -331,7 +331,7 @@ impl MetadataStore {
     }
 
     /// Leader: once all Reports are in, assigns hosts to all rooms without a live one.
-    fn settle(&mut self, view: View, cm: &dyn Transport) -> Vec<String> {
+    fn settle(&mut self, view: View, cm: &dyn Transport) -> Vec<RoomId> {
         let Some(leading) = &mut self.leading else { return Vec::new() };
         leading.awaiting.retain(|id| view.live.contains(id));
         if !leading.awaiting.is_empty() {
@@ -341,7 +341,7 @@ impl MetadataStore {
         let reports = self.leading.iter().flat_map(|leading| leading.holders.values());
         let known = reports.flat_map(BTreeMap::keys);
         let known = known.chain(held.keys()).chain(self.room_locations.keys());
-        let orphans: BTreeSet<String> =
+        let orphans: BTreeSet<RoomId> =
             known.filter(|room_id| self.live_host(room_id, view).is_none()).cloned().collect();
         let mut changes = BTreeMap::new();
         let mut load = self.load(view.live);
@@ -383,7 +383,7 @@ impl MetadataStore {
     }
 
     /// Records the hosts of these rooms.
-    fn locate(&mut self, rooms: BTreeMap<String, NodeId>) {
+    fn locate(&mut self, rooms: BTreeMap<RoomId, NodeId>) {
         for (room_id, host) in rooms {
             *self.hosted.entry(host.clone()).or_default() += 1;
             let former = self.room_locations.insert(room_id, host);
@@ -397,10 +397,10 @@ impl MetadataStore {
     /// sent the whole map first, and then ignores the broadcast.
     fn publish(
         &mut self,
-        mut update: BTreeMap<String, NodeId>,
+        mut update: BTreeMap<RoomId, NodeId>,
         reporter: Option<&NodeId>,
         cm: &dyn Transport,
-    ) -> Vec<String> {
+    ) -> Vec<RoomId> {
         update.retain(|room_id, host| self.host(room_id) != Some(host));
         let (Some(leading), Some(version)) = (&mut self.leading, &mut self.version) else {
             return Vec::new();
@@ -410,7 +410,7 @@ impl MetadataStore {
         }
         let base = version.clone();
         version.counter = version.counter.saturating_add(1);
-        let changed: Vec<String> = update.keys().cloned().collect();
+        let changed: Vec<RoomId> = update.keys().cloned().collect();
         leading.decided.extend(changed.iter().cloned());
         let version = version.clone();
         self.locate(update.clone());
@@ -435,9 +435,9 @@ impl MetadataStore {
 }
 
 /// The rooms held, the sender's map, and the version of that map.
-type Report = (BTreeMap<String, u64>, BTreeMap<String, NodeId>, Option<MetadataVersion>);
+type Report = (BTreeMap<RoomId, u64>, BTreeMap<RoomId, NodeId>, Option<MetadataVersion>);
 /// The version, its base, and the locations.
-type Update = (MetadataVersion, Option<MetadataVersion>, BTreeMap<String, NodeId>);
+type Update = (MetadataVersion, Option<MetadataVersion>, BTreeMap<RoomId, NodeId>);
 
 /// The live server with the fewest rooms. Of equals, the lowest id.
 fn least_loaded(load: &BTreeMap<NodeId, usize>) -> Option<NodeId> {

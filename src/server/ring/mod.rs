@@ -14,7 +14,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 use std::time::Instant;
 
 use crate::domain::ids::partners;
-use crate::domain::{NodeId, Term, VectorClock};
+use crate::domain::{NodeId, RoomId, Term, VectorClock};
 use crate::protocol::content::{ClusterStatus, Heartbeat, JoinRoom, SyncContent};
 use crate::protocol::{Envelope, Message, PeerMessage, Refusal};
 use crate::server::core::replays::{ReplayKey, RoundRobin, count_of};
@@ -59,17 +59,17 @@ pub struct Ring {
     /// Which servers may lead and host rooms.
     pub(crate) candidates: Candidates,
     /// Rooms that a client here wants to join, and when it last asked. This server replicates them already.
-    pub(crate) wanted_rooms: BTreeMap<String, Instant>,
+    pub(crate) wanted_rooms: BTreeMap<RoomId, Instant>,
     /// When this server last requested each room from the leader.
-    pub(crate) room_requests: BTreeMap<String, Instant>,
+    pub(crate) room_requests: BTreeMap<RoomId, Instant>,
     /// When this server last asked each (server, room) for missing messages.
-    pub(crate) sync_requests: BTreeMap<(NodeId, String), Instant>,
+    pub(crate) sync_requests: BTreeMap<(NodeId, RoomId), Instant>,
     /// Received batches by (room, sender), and the room's clock after each. Confirmed to the sender once on disk.
-    pub(crate) sync_sources: BTreeMap<(String, NodeId), VectorClock>,
+    pub(crate) sync_sources: BTreeMap<(RoomId, NodeId), VectorClock>,
     /// Rooms with held-back messages, and since when.
-    pub(crate) holding: BTreeMap<String, Instant>,
+    pub(crate) holding: BTreeMap<RoomId, Instant>,
     /// Rooms that dropped messages because the disk was full. This server asks for those messages again.
-    pub(crate) unstored: BTreeSet<String>,
+    pub(crate) unstored: BTreeSet<RoomId>,
     /// How many rooms this round of anti-entropy has compared so far.
     pub(crate) compared: usize,
     /// When the next round of anti-entropy starts.
@@ -273,7 +273,7 @@ impl Engine for Ring {
         self.metadata_store.host(room_id).is_some()
     }
 
-    fn room_names(&self, _: &Core, _: Reader, after: &str, most: usize) -> BTreeSet<String> {
+    fn room_names(&self, _: &Core, _: Reader, after: &str, most: usize) -> BTreeSet<RoomId> {
         let behind = (Excluded(after), Unbounded);
         let located = self.metadata_store.room_locations().range::<str, _>(behind);
         located.map(|(name, _)| name.clone()).take(most).collect()

@@ -33,7 +33,7 @@ use std::ops::Range;
 
 use indexmap::IndexMap;
 
-use crate::domain::{Incarnation, NodeId, VectorClock};
+use crate::domain::{Incarnation, NodeId, RoomId, VectorClock};
 use crate::network::Transport;
 use crate::protocol::content::{Held, HeldCount};
 use crate::protocol::stamped_chat::ChatBody;
@@ -64,7 +64,7 @@ pub enum Delivery {
 /// Consecutive messages of one room, which are also consecutive in the log.
 #[derive(Debug)]
 struct Run {
-    room_id: String,
+    room_id: RoomId,
     /// The log index of the first message.
     first: LogIndex,
     /// Their indexes in the room's history.
@@ -77,7 +77,7 @@ pub struct CausalMulticastHandler {
     /// The current incarnation of this server.
     incarnation: Incarnation,
     /// The replication state of each room here.
-    replication: IndexMap<String, Replication>,
+    replication: IndexMap<RoomId, Replication>,
     /// Messages that were appended to the log and are not synced yet, in log order.
     unsynced: VecDeque<Run>,
     /// A buffer for the JSON of the message that is being delivered.
@@ -87,13 +87,13 @@ pub struct CausalMulticastHandler {
     /// About how many bytes of synced messages stay in memory. Each room has an equal share; it reads older ones from disk.
     tail_bytes: usize,
     /// Rooms that changed since they were last settled.
-    touched: BTreeSet<String>,
+    touched: BTreeSet<RoomId>,
     /// Rooms with messages that were delivered or synced since the last confirmation, by their origin.
     to_confirm: RoomsOf,
 }
 
 /// Rooms, by the origin of their messages.
-type RoomsOf = BTreeMap<Incarnation, BTreeSet<String>>;
+type RoomsOf = BTreeMap<Incarnation, BTreeSet<RoomId>>;
 
 impl CausalMulticastHandler {
     /// A handler that stamps messages as `incarnation` and keeps about `tail_bytes` bytes of synced messages in memory.
@@ -142,12 +142,12 @@ impl CausalMulticastHandler {
     }
 
     /// Takes the set of rooms that changed.
-    pub(crate) fn take_dirty(&mut self) -> BTreeSet<String> {
+    pub(crate) fn take_dirty(&mut self) -> BTreeSet<RoomId> {
         mem::take(&mut self.touched)
     }
 
     /// `rooms` was recovered from this server's log. All of it is already synced, so nothing is logged or sent.
-    pub fn recovered(&mut self, rooms: &mut IndexMap<String, Room>) {
+    pub fn recovered(&mut self, rooms: &mut IndexMap<RoomId, Room>) {
         for (room_id, room) in rooms {
             let replication = self.replication(room_id);
             (replication.synced, replication.texts) = (room.clock.clone(), Texts::Read);
@@ -332,7 +332,7 @@ impl CausalMulticastHandler {
     }
 
     /// The log is synced up to `index`.
-    pub fn on_synced(&mut self, index: LogIndex, rooms: &mut IndexMap<String, Room>) {
+    pub fn on_synced(&mut self, index: LogIndex, rooms: &mut IndexMap<RoomId, Room>) {
         let bytes_max = self.tail_bytes / rooms.len().max(1);
         while let Some(run) = self.take_synced(index) {
             let Some(room) = rooms.get_mut(&run.room_id) else { continue };
@@ -392,12 +392,12 @@ impl CausalMulticastHandler {
     /// Confirms the messages that were delivered and synced since the last call to the servers that stamped them.
     pub(crate) fn send_confirmations(
         &mut self,
-        rooms: &IndexMap<String, Room>,
+        rooms: &IndexMap<RoomId, Room>,
         me: &NodeId,
         step: &Step,
     ) {
         for (origin, confirmed) in mem::take(&mut self.to_confirm) {
-            let count_in = |room_id: &String| {
+            let count_in = |room_id: &RoomId| {
                 let (room, known) = (rooms.get(room_id)?, self.replication.get(room_id)?);
                 let (held, synced) = (room.clock.get(&origin), known.synced.get(&origin));
                 Some(HeldCount { held, synced })
@@ -467,7 +467,7 @@ mod tests {
         let mut handler = CausalMulticastHandler::new("n1.1-0000".into(), 1 << 20);
         let mut rooms = IndexMap::new();
         for at in 0..CONFIRMED_MAX + 2 {
-            let room_id = format!("room{at:04}");
+            let room_id = RoomId::from(format!("room{at:04}"));
             let mut room = Room::new(&*room_id);
             let delivery = handler.handle_chat_message(&chat(&room_id), &mut room, &step);
             assert_eq!(delivery, Delivery::Delivered);

@@ -129,7 +129,7 @@ impl Ring {
 
     /// The position of `session`, which has just joined `room_id`, before it is sent the history.
     pub(crate) fn position_of(&self, session: &str, room_id: &str) -> Option<VectorClock> {
-        let replay = self.replays.get(&(session.to_string(), room_id.to_string()))?;
+        let replay = self.replays.get(&(session.to_string(), room_id.into()))?;
         let mut position = replay.position.clone();
         position.merge(&replay.base);
         Some(position)
@@ -149,7 +149,7 @@ impl Ring {
 
     /// Defers the `acks` of sessions that are still being sent the history of `room_id`. Returns the others.
     pub(crate) fn keep_acks(&mut self, room_id: &str, acks: Vec<PendingAck>) -> Vec<PendingAck> {
-        let (mut due, mut key) = (Vec::new(), (String::new(), room_id.to_string()));
+        let (mut due, mut key) = (Vec::new(), (String::new(), room_id.into()));
         for ack in acks {
             if key.0 != *ack.session {
                 key.0 = ack.session.to_string();

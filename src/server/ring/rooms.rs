@@ -10,7 +10,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::domain::{NodeId, VectorClock};
+use crate::domain::{NodeId, RoomId, VectorClock};
 use crate::protocol::stamped_chat::push_delivered;
 use crate::protocol::{Frame, Message, StampedChat};
 use crate::server::core::Core;
@@ -77,7 +77,7 @@ impl Ring {
     /// Updates the replicas of every room, after the ring changed.
     pub(crate) fn reconcile_rooms(&mut self, core: &mut Core, step: &Step) {
         let located = self.metadata_store.room_locations().keys();
-        let rooms: BTreeSet<String> = located.chain(core.managed_rooms.keys()).cloned().collect();
+        let rooms: BTreeSet<RoomId> = located.chain(core.managed_rooms.keys()).cloned().collect();
         for room_id in rooms {
             self.reconcile_room(core, &room_id, step);
         }

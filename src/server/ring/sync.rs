@@ -16,7 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::domain::ids::Name;
-use crate::domain::{NodeId, VectorClock};
+use crate::domain::{NodeId, RoomId, VectorClock};
 use crate::protocol::content::{RoomClock, SyncContent};
 use crate::protocol::{Message, PeerMessage};
 use crate::server::core::Core;
@@ -86,12 +86,12 @@ impl Ring {
         &self,
         core: &Core,
         to: &NodeId,
-        rooms: BTreeSet<String>,
+        rooms: BTreeSet<RoomId>,
         reply: bool,
         step: &Step,
     ) {
         let (mut part, mut bytes) = (BTreeMap::new(), 0);
-        let send = |rooms: BTreeMap<String, RoomClock>| {
+        let send = |rooms: BTreeMap<RoomId, RoomClock>| {
             step.cm.send_to_node(to, &sync(core, SyncContent::Clocks { rooms, reply }));
         };
         for room_id in rooms {
@@ -116,7 +116,7 @@ impl Ring {
 
     /// Sends `to` the clocks of one room, and asks for its clocks in return.
     pub(crate) fn send_clock(&self, core: &Core, to: &NodeId, room_id: &str, step: &Step) {
-        self.send_room_clocks(core, to, BTreeSet::from([room_id.to_string()]), true, step);
+        self.send_room_clocks(core, to, BTreeSet::from([room_id.into()]), true, step);
     }
 
     /// Asks `from` for what is missing in `room_id`, unless it was just asked.
@@ -127,7 +127,7 @@ impl Ring {
         room_id: &str,
         step: &Step,
     ) {
-        let key = (from.clone(), room_id.to_string());
+        let key = (from.clone(), room_id.into());
         let asked = self.sync_requests.get(&key);
         if asked.is_none_or(|at| step.now >= *at + ASK_AGAIN) {
             self.sync_requests.insert(key, step.now);
@@ -156,7 +156,7 @@ impl Ring {
             .holding
             .iter_mut()
             .filter(|(_, since)| step.now >= **since + ANTI_ENTROPY_INTERVAL);
-        let overdue: Vec<String> = holding
+        let overdue: Vec<RoomId> = holding
             .map(|(room_id, since)| {
                 *since = step.now;
                 room_id.clone()
@@ -182,7 +182,7 @@ impl Ring {
         &mut self,
         core: &mut Core,
         from: &NodeId,
-        rooms: BTreeMap<String, RoomClock>,
+        rooms: BTreeMap<RoomId, RoomClock>,
         reply: bool,
         step: &Step,
     ) {
@@ -328,8 +328,8 @@ impl Ring {
             }
         }
         handler.note_held(from, room_id, &clock);
-        self.sync_requests.remove(&(from.clone(), room_id.to_string()));
-        self.sync_sources.insert((room_id.to_string(), from.clone()), room.clock.clone());
+        self.sync_requests.remove(&(from.clone(), room_id.into()));
+        self.sync_sources.insert((room_id.into(), from.clone()), room.clock.clone());
         self.set_target(core, from, room_id, &clock);
         if more {
             self.ask_for_missing(core, from, room_id, step);
@@ -409,7 +409,7 @@ impl Ring {
         } else {
             self.anti_entropy_at = step.now + ANTI_ENTROPY_INTERVAL;
         }
-        let mut questions: BTreeMap<NodeId, BTreeSet<String>> = BTreeMap::new();
+        let mut questions: BTreeMap<NodeId, BTreeSet<RoomId>> = BTreeMap::new();
         for (room_id, room) in core.managed_rooms.get_range(rooms.clone()).into_iter().flatten() {
             let Some(replication) = self.causal_multicast_handler.replication_of(room_id) else {
                 continue;

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use crate::domain::Incarnation;
+use crate::domain::{Incarnation, RoomId};
 use crate::protocol::Message;
 use crate::server::core::Core;
 use crate::server::core::room::Room;
@@ -13,7 +13,7 @@ const DEFAULT_ROOM: &str = "lobby";
 
 /// The copy of the first room of `--rooms`, or else of the default room. So all servers show the same one.
 pub(super) fn room_view(core: &Core) -> Option<RoomView> {
-    let name = core.config.rooms.first().map_or(DEFAULT_ROOM, String::as_str);
+    let name = core.config.rooms.first().map_or(DEFAULT_ROOM, RoomId::as_str);
     let room = core.managed_rooms.get(name)?;
     let history = &room.message_history;
     let last = history.len().saturating_sub(ITEMS_MAX)..history.len();

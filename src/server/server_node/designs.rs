@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::time::Instant;
 
+use crate::domain::UserId;
 use crate::domain::email::Email;
 use crate::protocol::content::{AccountContent, ClientJoin, MemberContent};
 use crate::protocol::{Message, Request};
@@ -76,7 +77,7 @@ impl ServerNode {
         &mut self,
         request: Incoming,
         join: &ClientJoin,
-    ) -> Handled<Option<(Message<Request>, String)>> {
+    ) -> Handled<Option<(Message<Request>, UserId)>> {
         let is_meant = join.password.is_some() && by_address::names_address(request.msg);
         let address = is_meant.then(|| Email::parse(&request.msg.sender_id).ok()).flatten();
         let Some((address, (engine, _))) = address.zip(self.parts::<LogEngine>()) else {

@@ -193,8 +193,8 @@ fn with_small_names(msg: &Message<Request>) -> Cow<'_, Message<Request>> {
         return Cow::Borrowed(msg);
     }
     let mut msg = msg.clone();
-    msg.room_id.make_ascii_lowercase();
-    msg.sender_id.make_ascii_lowercase();
+    msg.room_id = msg.room_id.to_ascii_lowercase().into();
+    msg.sender_id = msg.sender_id.to_ascii_lowercase().into();
     Cow::Owned(msg)
 }
 

@@ -7,6 +7,7 @@
 use std::time::Instant;
 
 use crate::client::explain::own_findings;
+use crate::domain::RoomId;
 use crate::domain::checked::NUMBER_MAX;
 use crate::network::ConnId;
 use crate::protocol::Event;
@@ -287,10 +288,10 @@ impl ServerNode {
 
     /// The first rooms after the name `after` that `reader` may know of. If there are more, also returns the last name
     /// listed.
-    fn room_names(&self, reader: Reader, after: &str) -> (Vec<String>, Option<String>) {
+    fn room_names(&self, reader: Reader, after: &str) -> (Vec<RoomId>, Option<String>) {
         let names = self.engine.room_names(&self.core, reader, after, ROOMS_TOLD + 1);
         let (names, has_more) = first_page(names, ROOMS_TOLD);
         let next = names.last().filter(|_| has_more).cloned();
-        (names, next)
+        (names, next.map(String::from))
     }
 }

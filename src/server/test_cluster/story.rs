@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{End, TestCluster};
-use crate::domain::NodeId;
+use crate::domain::{NodeId, RoomId};
 use crate::protocol::{Envelope, Message};
 
 /// An event in the story of a test ([`TestCluster::story`]).
@@ -23,7 +23,7 @@ pub(in crate::server) enum Event {
 }
 
 /// For each room, the number of delivered messages, and those held back.
-pub(super) type Rooms = BTreeMap<String, (usize, Vec<Message>)>;
+pub(super) type Rooms = BTreeMap<RoomId, (usize, Vec<Message>)>;
 
 impl TestCluster {
     pub(super) fn note(&mut self, event: impl FnOnce() -> Event) {

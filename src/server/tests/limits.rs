@@ -1,6 +1,6 @@
 //! Limits on the work that one client can cause (`limits`).
 
-use crate::domain::VectorClock;
+use crate::domain::{UserId, VectorClock};
 use crate::protocol::content::{
     AccountContent, ClientJoin, ClusterStatus, Deletion, JoinRoom, Limit, Position, Profile,
     Rename, Role, StatusRequest, UsersRequest,
@@ -298,7 +298,7 @@ fn a_status_tells_of_all_members_in_pages() {
     let told = pages(&mut cluster, &alice, "lobby");
     let count = |page: &ClusterStatus| (page.rooms[0].members.len(), page.rooms[0].more_members);
     assert_eq!(told.iter().map(count).collect::<Vec<_>>(), [(500, 1), (1, 500)]);
-    let mut found: Vec<&String> = told.iter().flat_map(|page| &page.rooms[0].members).collect();
+    let mut found: Vec<&UserId> = told.iter().flat_map(|page| &page.rooms[0].members).collect();
     found.sort();
     assert!(found.into_iter().eq(&names));
 }

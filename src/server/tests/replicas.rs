@@ -234,7 +234,7 @@ fn a_server_that_asks_again_is_sent_no_more_until_it_has_the_last_batch() {
             again,
             ..RoomClock::default()
         };
-        let rooms = BTreeMap::from([("lobby".to_string(), clock)]);
+        let rooms = BTreeMap::from([("lobby".into(), clock)]);
         cluster.step(&"n1".into(), |node, step| {
             let (ring, core) = node.parts::<Ring>().unwrap();
             ring.handle_clocks(core, &"n2".into(), rooms, false, &Step { cm: &cm, ..*step });

@@ -229,7 +229,7 @@ fn a_copy_is_compared_again_before_a_join_when_its_link_was_down() {
     assert_eq!(got(&mut cluster, &carol), ["ACK"], "she is welcome and waits for the room");
     let held = cluster.node("n1").managed_rooms["lobby"].clock.clone();
     let clock = RoomClock { synced: held.clone(), held, want: true, ..RoomClock::default() };
-    let rooms = BTreeMap::from([("lobby".to_string(), clock)]);
+    let rooms = BTreeMap::from([("lobby".into(), clock)]);
     let clocks = SyncContent::Clocks { rooms, reply: false };
     cluster.say(&link, Envelope::typed("SYNC", "n1").with_content(&clocks));
     assert_eq!(got(&mut cluster, &carol), ["ACK", "CHAT m1"]);

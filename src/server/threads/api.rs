@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use super::Shell;
 use crate::domain::ids::{Name, Named};
-use crate::domain::{Token, TokenId};
+use crate::domain::{RoomId, Token, TokenId, UserId};
 use crate::gateway::api::{Facts, LogSince, Server};
 use crate::gateway::slack_text::{Imported, SlackId};
 use crate::gateway::web::transfer::Files;
@@ -46,7 +46,7 @@ impl Server for ApiLink<'_> {
         })
     }
 
-    fn owner_of(&self, token: TokenId) -> Option<String> {
+    fn owner_of(&self, token: TokenId) -> Option<UserId> {
         let mut after = String::new();
         loop {
             let (name, is_owner) = self.shell.step_in_turn(self.conn, |node, _| {
@@ -62,7 +62,7 @@ impl Server for ApiLink<'_> {
             if is_owner {
                 return Some(name);
             }
-            after = name;
+            after = name.into();
         }
     }
 
@@ -98,7 +98,7 @@ impl Server for ApiLink<'_> {
         })
     }
 
-    fn room_named(&self, reader: &str, typed: &str) -> Option<String> {
+    fn room_named(&self, reader: &str, typed: &str) -> Option<RoomId> {
         self.shell.step_in_turn(self.conn, |node, _| {
             let storage = &node.log_engine()?.storage;
             let is_known = |room: &str| {
@@ -127,7 +127,7 @@ impl Server for ApiLink<'_> {
             .unwrap_or_default()
     }
 
-    fn message_with(&self, file: u64) -> Option<(String, u64)> {
+    fn message_with(&self, file: u64) -> Option<(RoomId, u64)> {
         self.shell.step_in_turn(self.conn, |node, _| {
             let (room, index) = node.log_engine()?.storage.files.file(file)?.message()?;
             Some((room.into(), index))

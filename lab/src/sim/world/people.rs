@@ -162,7 +162,7 @@ impl World {
     fn asks_to_join(&mut self, host: Host, msg: &Envelope) {
         let Ok(join) = msg.content.parse::<JoinRoom>() else { return };
         let history = join.history.filter(|_| join.after.is_none());
-        self.record(host, Act::Asked { room: msg.room_id.clone(), history });
+        self.record(host, Act::Asked { room: msg.room_id.to_string(), history });
         self.count_deposed(host);
     }
 
@@ -325,8 +325,8 @@ impl World {
         if let Some(place) = msg.seq.filter(|_| msg.type_name() == "CHAT") {
             self.history.places.insert(text.clone(), place);
         }
-        if msg.type_name() == "CHAT" && self.person(host).rooms.contains_key(&room) {
-            self.record(host, Act::Got { room, text });
+        if msg.type_name() == "CHAT" && self.person(host).rooms.contains_key(&*room) {
+            self.record(host, Act::Got { room: room.into(), text });
             self.breaks_in_the_middle(host, conn);
         }
         self.receives_for_drafts(host, &msg);

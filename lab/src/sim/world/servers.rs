@@ -9,7 +9,7 @@ use super::super::machine::{Effect, Running, Wires, new_disk};
 use super::super::plan::{Class, chance};
 use super::super::time::WALL_START_MS;
 use super::{World, instant};
-use roundtable::domain::{Incarnation, NodeId};
+use roundtable::domain::{Incarnation, NodeId, RoomId};
 use roundtable::network::ConnId;
 use roundtable::server::replicated_log::SnapshotCounts;
 use roundtable::server::settings::{NodeConfig, Timing};
@@ -341,7 +341,7 @@ impl World {
             design: self.design,
             election: self.election,
             peers,
-            rooms: self.plan.rooms.iter().take(usize::from(nodes > 2)).cloned().collect(),
+            rooms: self.plan.rooms.iter().take(usize::from(nodes > 2)).map(RoomId::from).collect(),
             discovery: self.plan.discovery,
             admission: self.admission,
             timing: Timing::default(),

@@ -205,7 +205,7 @@ impl Driver for Simulation {
                 storage.rooms().flat_map(|room| storage.messages(room)).collect();
             for said in &messages {
                 let (sender, room) = (&said.sender_id, &said.room_id);
-                if chat.people.contains_key(sender)
+                if chat.people.contains_key(sender.as_str())
                     && storage.owner_since(sender).is_none_or(|it| Some(it) >= said.seq)
                 {
                     return Err(Finding::new(
@@ -213,7 +213,7 @@ impl Driver for Simulation {
                         format!("s{site} has got a message of {sender} before the account"),
                     ));
                 }
-                if !stored.contains(&(site, room.clone())) {
+                if !stored.contains(&(site, room.to_string())) {
                     return Err(Finding::new(
                         "stored too far",
                         format!("s{site} stores {room}, which has had no member there"),

@@ -54,8 +54,11 @@ impl World {
                 .map(|(id, info)| (id, (&info.user, &info.node, info.epoch, &info.rooms)))
                 .collect();
             let here = node.presence.all().filter(|(_, info)| info.away_since.is_none());
-            let mut told: Vec<_> =
-                here.map(|(_, info)| (info.user.clone(), info.rooms.clone())).collect();
+            let mut told: Vec<_> = here
+                .map(|(_, info)| {
+                    (info.user.to_string(), info.rooms.iter().map(String::from).collect::<Vec<_>>())
+                })
+                .collect();
             told.iter_mut().for_each(|(_, rooms)| rooms.retain(|room| room != drafts::ROOM));
             told.sort();
             let is_same = *known.entry(log.storage.applied()).or_insert_with(|| all.clone()) == all;

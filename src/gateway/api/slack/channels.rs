@@ -10,6 +10,7 @@ use super::ids::Ids;
 use super::mrkdwn::escaped;
 use crate::domain::ids::{conversation, partner, partners};
 use crate::domain::letters::is_letter;
+use crate::domain::{RoomId, UserId};
 use crate::gateway::api::ApiError;
 use crate::gateway::api::rooms::account_name;
 use crate::gateway::slack_text::with_names;
@@ -25,7 +26,7 @@ const TYPES: [&str; 4] = ["public_channel", "private_channel", "mpim", "im"];
 
 /// One of the `types` of `conversations.list`.
 fn type_of(room: &ListedRoom) -> &'static str {
-    match partners(&room.room_id) {
+    match room.room_id.partners() {
         Some(_) => "im",
         None if room.group => "mpim",
         None if room.private => "private_channel",
@@ -107,7 +108,7 @@ impl Method<'_, '_> {
             ));
         }
         let outline = self.bot.outline(&room_id)?;
-        Ok(ListedRoom { room_id, ..outline })
+        Ok(ListedRoom { room_id: room_id.into(), ..outline })
     }
 }
 
@@ -216,7 +217,7 @@ pub(super) fn list(method: &mut Method) -> Outcome<Value> {
 pub(super) fn of_user(method: &mut Method) -> Outcome<Value> {
     let user = match method.args.text("user") {
         Some(id) => method.person(&id)?.name,
-        None => method.ids.own.clone(),
+        None => method.ids.own.as_str().into(),
     };
     let server = method.bot.client.server;
     page(method, |room| partner(room, &user).is_some() || server.is_member(&user, room))
@@ -258,7 +259,7 @@ fn page(method: &mut Method, are_wanted: impl Fn(&str) -> bool) -> Outcome<Value
         }
     }
     let next =
-        rooms.keys().nth(limit - 1).filter(|_| rooms.len() > limit).map_or("", String::as_str);
+        rooms.keys().nth(limit - 1).filter(|_| rooms.len() > limit).map_or("", RoomId::as_str);
     let channels: Vec<_> =
         rooms.values().take(limit).map(|room| view(&method.ids, room, &Topic::default())).collect();
     Ok(json!({ "channels": channels, "response_metadata": { "next_cursor": next } }))
@@ -269,7 +270,7 @@ pub(super) fn open(method: &mut Method) -> Outcome<Value> {
     if ids.len() > PARTNERS_MAX {
         return Err(Failure::new("too_many_users", format!("name at most {PARTNERS_MAX} users")));
     }
-    let names: Vec<String> =
+    let names: Vec<UserId> =
         ids.iter().map(|id| Ok(method.person(id)?.name)).collect::<Outcome<_>>()?;
     let room = match &names[..] {
         [] if method.args.text("channel").is_some() => return info(method),

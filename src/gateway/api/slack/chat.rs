@@ -6,9 +6,9 @@ use super::Method;
 use super::arguments::object;
 use super::failure::{Failure, Outcome};
 use super::ids::{moment_of, ts};
-use crate::domain::Index;
 use crate::domain::emoji::as_reaction;
 use crate::domain::ids::partners;
+use crate::domain::{Index, UserId};
 use crate::gateway::api::bot::{Bot, new_id};
 use crate::gateway::api::commands::Reply;
 use crate::gateway::api::messages::content;
@@ -232,8 +232,9 @@ pub(super) fn react(method: &mut Method, remove: bool) -> Outcome<Value> {
         .ok_or_else(unknown)?;
     let (room, index) = method.item()?;
     let reactions = method.read(&room, index)?.1.reactions;
-    let has_reacted =
-        reactions.iter().any(|given| given.emoji == emoji && given.by.contains(&method.ids.own));
+    let has_reacted = reactions
+        .iter()
+        .any(|given| given.emoji == emoji && given.by.contains(&UserId::from(&method.ids.own)));
     if has_reacted != remove {
         return Err(Failure::new(
             if remove { "no_reaction" } else { "already_reacted" },

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::ids::{Ids, TEAM, id_of, ts};
 use super::mrkdwn::escaped;
 use crate::domain::ids::partners;
+use crate::domain::{RoomId, UserId};
 use crate::gateway::slack_text::{slack_name, with_names};
 use crate::protocol::content::Cause;
 use crate::protocol::content::bots::{Event, Happening, Invocation, Moment, RoomKind};
@@ -25,7 +26,7 @@ impl Ids<'_> {
     pub(super) fn envelopes(
         &self,
         happened: &Event,
-        rooms: &BTreeMap<String, RoomKind>,
+        rooms: &BTreeMap<RoomId, RoomKind>,
         now_ms: u64,
     ) -> Envelopes {
         if let Happening::Joined { user, inviter } = &happened.what {
@@ -37,11 +38,11 @@ impl Ids<'_> {
         };
         let (channel, context) =
             (self.channel(&happened.room_id), details.context.clone().unwrap_or_default());
-        let (mut events, is_direct) = (Vec::new(), partners(&happened.room_id).is_some());
+        let (mut events, is_direct) = (Vec::new(), happened.room_id.partners().is_some());
         let is_new = matches!(happened.what, Happening::Posted(..)) && !details.imported;
         let is_personal = is_new
             && msg.sender_id != self.own
-            && (is_direct || context.mentions.contains(&self.own));
+            && (is_direct || context.mentions.contains(&UserId::from(&self.own)));
         if is_new {
             let mut message = self.message(msg, details);
             (message["channel"], message["event_ts"]) = (channel.into(), message["ts"].clone());
@@ -79,7 +80,7 @@ impl Ids<'_> {
         &self,
         happened: &Event,
         (user, inviter): (&str, Option<&str>),
-        rooms: &BTreeMap<String, RoomKind>,
+        rooms: &BTreeMap<RoomId, RoomKind>,
         now_ms: u64,
     ) -> Envelopes {
         let (index, user, channel) =

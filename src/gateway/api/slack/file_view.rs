@@ -4,7 +4,6 @@ use serde_json::{Value, json};
 
 use super::channels::name_of;
 use super::ids::{Ids, TEAM, ts};
-use crate::domain::ids::partners;
 use crate::protocol::Message;
 use crate::protocol::content::{SharedFile, Update};
 
@@ -29,7 +28,7 @@ impl Ids<'_> {
         let address = format!("{}/api/v1/files/{file}", self.base);
         let (channel, (title, is_private)) =
             (self.channel(&msg.room_id), self.server.title_of(&msg.room_id));
-        let (list, scope) = match partners(&msg.room_id) {
+        let (list, scope) = match msg.room_id.partners() {
             Some(_) => ("ims", "private"),
             None if is_private => ("groups", "private"),
             None => ("channels", "public"),

@@ -78,7 +78,7 @@ impl Method<'_, '_> {
         let field = if self.args.text("channels").is_some() { "channels" } else { "channel_id" };
         let names = self.args.words(field);
         if names.is_empty() {
-            return Ok(vec![conversation(&self.ids.own, &self.ids.own)]);
+            return Ok(vec![conversation(&self.ids.own, &self.ids.own).into()]);
         }
         // A title may have commas.
         if let Ok(room) = self.room(field) {

@@ -36,11 +36,8 @@ pub(super) fn of_markdown(
     let display_name = |rest: &str| {
         context.display_names.keys().filter(|name| rest.starts_with(*name)).map(String::len).max()
     };
-    let atoms = atoms_with(
-        text,
-        |name| context.mentions.iter().chain(&context.groups).any(|known| known == name),
-        display_name,
-    );
+    let atoms =
+        atoms_with(text, |name| context.mentioned().any(|known| known == name), display_name);
     let mut changes: Vec<(Range<usize>, String)> =
         atoms.iter().map(|atom| of_atom(text, atom, context, &user_id)).collect();
     let masked = masked(text, &atoms);
@@ -145,6 +142,7 @@ fn of_atom(
 
 #[cfg(test)]
 mod tests {
+    use crate::domain::UserId;
     use proptest::collection::vec;
     use proptest::strategy::Strategy;
     use serde_json::json;
@@ -156,7 +154,7 @@ mod tests {
     #[test]
     fn a_text_reads_as_slack_would_send_it() {
         let context = Context {
-            mentions: ["max", "power", "here"].map(String::from).into(),
+            mentions: ["max", "power", "here"].map(UserId::from).into(),
             display_names: [("Max Power".into(), Some("power".into())), ("Kim".into(), None)]
                 .into(),
             ..Context::default()

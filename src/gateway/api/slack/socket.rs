@@ -19,7 +19,7 @@ use super::failure::{Failure, Outcome};
 use super::ids::{Ids, id_of};
 use super::unsettled::Unsettled;
 use super::{Method, responses, ticket};
-use crate::domain::{Index, Token};
+use crate::domain::{Index, RoomId, Token};
 use crate::gateway::api::call::Call;
 use crate::gateway::api::commands::Reply;
 use crate::gateway::api::feed::{Command, Feed};
@@ -164,7 +164,7 @@ struct Socket<'a, 'b> {
     /// `None` while another connection delivers the events.
     events: Option<Unsettled>,
     /// The bot's rooms, from the first page on.
-    rooms: Option<BTreeMap<String, RoomKind>>,
+    rooms: Option<BTreeMap<RoomId, RoomKind>>,
     stored_at: Instant,
     /// When the last ping was sent, and whether it was answered.
     pinged: (Instant, bool),

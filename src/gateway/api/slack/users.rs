@@ -40,7 +40,8 @@ pub(super) fn team(method: &mut Method) -> Outcome<Value> {
 }
 
 fn view(ids: &Ids, person: &Person) -> Value {
-    let shown = if person.display_name.is_empty() { &person.name } else { &person.display_name };
+    let shown =
+        if person.display_name.is_empty() { person.name.as_str() } else { &person.display_name };
     let mut profile = json!({
         "real_name": shown,
         "display_name": shown,

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::upgrade::RulesVersion::V0_9;
 use super::{Effect, Now, People, Rights};
-use crate::domain::Index;
+use crate::domain::{Index, UserId};
 use crate::protocol::content::Role;
 use crate::protocol::content::audit::{Act, Record};
 
@@ -43,7 +43,7 @@ pub(crate) struct Trail {
 #[derive(Clone, Debug, Default)]
 struct Actor {
     /// Empty for an operator.
-    name: String,
+    name: UserId,
     /// Whether it was an operator or an admin before the entry.
     is_admin: bool,
     /// False for an import, whose records would push out all others, and for what another site has recorded.
@@ -65,13 +65,13 @@ impl Trail {
 
     /// The next entry is applied. Its changes are not recorded until somebody [acts](Self::act_as).
     pub(crate) fn advance(&mut self, now: Now) {
-        self.actor.name.clear();
+        self.actor.name = UserId::default();
         (self.now, self.actor.is_admin, self.actor.is_recorded) = (now, true, false);
     }
 
     /// The next changes are those of `user`, or of an operator without a name.
     pub(super) fn act_as(&mut self, people: &People, user: &str) {
-        user.clone_into(&mut self.actor.name);
+        self.actor.name = user.into();
         self.actor.is_admin = user.is_empty() || people.active_role(user) == Some(Role::Admin);
         self.actor.is_recorded = true;
     }

@@ -66,7 +66,10 @@ impl Files {
         self.remove(self.emoji_named(name).unwrap_or(0));
         if let Some(known) = self.file(number).cloned() {
             let (owner, payer) = (Owner::Emoji(name.into()), String::new());
-            self.insert(number, KnownFile { payer, is_imported: true, owner, ..known }.into());
+            self.insert(
+                number,
+                KnownFile { payer: payer.into(), is_imported: true, owner, ..known }.into(),
+            );
         }
     }
 }

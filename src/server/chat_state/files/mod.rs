@@ -16,7 +16,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::Relation;
-use crate::domain::{Index, NodeId};
+use crate::domain::{Index, NodeId, RoomId, UserId};
 use crate::protocol::content::{FileHash, SharedFile};
 pub(crate) use crate::protocol::entry::rooms::Reservation;
 use crate::storage::backup::NeededFiles;
@@ -40,7 +40,7 @@ pub(crate) const OF_MESSAGE_MAX: usize = 10;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct KnownFile {
     /// The account whose quota it uses; empty for that of all guests.
-    pub(crate) payer: String,
+    pub(crate) payer: UserId,
     pub(crate) size: u64,
     /// Whether an operator has imported it. It uses no quota then.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -62,9 +62,9 @@ pub(crate) struct KnownFile {
 pub(crate) enum Owner {
     Waiting(Box<Waiting>),
     /// The room and the index of its message.
-    Message(String, Index),
+    Message(RoomId, Index),
     /// The account that it shows.
-    Photo(String),
+    Photo(UserId),
     /// Its name as an [emoji] of the team.
     Emoji(String),
 }
@@ -72,7 +72,7 @@ pub(crate) enum Owner {
 /// An upload without a message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Waiting {
-    pub(crate) user: String,
+    pub(crate) user: UserId,
     /// The session and the message id of its UPLOAD.
     pub(crate) request: (String, String),
     pub(crate) shared: SharedFile,
@@ -132,11 +132,11 @@ pub(crate) struct Files {
     /// First those that wait, by their end; then the others, by their message.
     by_owner: BTreeSet<((Option<Index>, u64), Index)>,
     /// The uploads without a message, by their user.
-    waiting_by_user: Relation<String, Index>,
+    waiting_by_user: Relation<UserId, Index>,
     /// The same by the request that has reserved them.
     waiting_by_request: Relation<(String, String), Index>,
     /// The bytes that count for the quota of each payer.
-    counted_bytes: BTreeMap<String, u128>,
+    counted_bytes: BTreeMap<UserId, u128>,
 }
 
 impl Files {

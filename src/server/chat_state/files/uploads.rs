@@ -7,7 +7,7 @@ use super::{
     COUNTED_BYTES_LEAST, Files, HELD, KnownFile, OF_MESSAGE_MAX, Owner, RESERVED_MS, Reservation,
     Waiting,
 };
-use crate::domain::Index;
+use crate::domain::{Index, UserId};
 use crate::protocol::content::{FileSynced, SharedFile, Upload};
 use crate::protocol::{Message, Post};
 use crate::server::chat_state::people::cards::PHOTO_BYTES_MAX;
@@ -25,7 +25,7 @@ impl Files {
         seq: Index,
     ) -> Noted {
         let (user, size) = (entry.sender_id.clone(), upload.size);
-        let payer = if people.has_account(&user) { user.clone() } else { String::new() };
+        let payer = if people.has_account(&user) { user.clone() } else { UserId::default() };
         let used = self.counted_bytes.get(&payer).copied().unwrap_or(0);
         let wanted = used + u128::from(size.max(COUNTED_BYTES_LEAST));
         if u64::try_from(wanted).unwrap_or(u64::MAX) > quota {
@@ -78,7 +78,7 @@ impl Files {
         now: Now,
         entry: &Message,
         seq: Index,
-        (user, upload): (String, Upload),
+        (user, upload): (UserId, Upload),
     ) -> Owner {
         Owner::Waiting(Box::new(Waiting {
             user,

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Imports;
+use crate::domain::UserId;
 use crate::domain::ids::partners;
 use crate::protocol::content::import::{Limit, Outline};
 use crate::protocol::content::{Role, Topic};
@@ -122,7 +123,7 @@ impl Imports {
         people: &People,
         these: &BTreeSet<String>,
         others: &BTreeSet<String>,
-    ) -> BTreeSet<String> {
+    ) -> BTreeSet<UserId> {
         these.difference(others).filter_map(|it| self.imported_name(people, it)).cloned().collect()
     }
 

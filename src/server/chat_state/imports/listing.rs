@@ -42,7 +42,7 @@ impl Imports {
             let Some(key) = key_of(&msg, &asked.room) else { continue };
             let edited_ms = messages.details(room_id, index)?.edited_ms.unwrap_or(0);
             let checksum = crc32fast::hash(msg.post().text().as_bytes());
-            posts.push(StoredPost { index, key, by: msg.sender_id, edited_ms, checksum });
+            posts.push(StoredPost { index, key, by: msg.sender_id.into(), edited_ms, checksum });
         }
         Ok(StoredPosts { posts, next })
     }

@@ -1,6 +1,6 @@
 //! The ids that imported people and rooms had at Slack. The settings of webhooks and bots still have them.
 
-use crate::domain::ids::{Named, partners};
+use crate::domain::ids::Named;
 use crate::gateway::slack_text::SlackId;
 use crate::protocol::content::import::{SLACK_EXPORT, source_of};
 use crate::server::chat_state::{Overview, ReplicatedStorage};
@@ -11,16 +11,15 @@ impl Overview<'_> {
         let ReplicatedStorage { imports, people, rooms, .. } = self.0;
         let room = |id| imports.room_name(&source_of(SLACK_EXPORT, "room", id));
         match id {
-            SlackId::User(id) => {
-                imports.imported_name(people, &source_of(SLACK_EXPORT, "person", id))
-            }
-            SlackId::Room(id) => {
-                room(id).filter(|room| !rooms.is_private(room) && partners(room).is_none())
-            }
-            SlackId::Destination(id) => room(id),
+            SlackId::User(id) => imports
+                .imported_name(people, &source_of(SLACK_EXPORT, "person", id))
+                .map(String::from),
+            SlackId::Room(id) => room(id)
+                .filter(|room| !rooms.is_private(room) && room.partners().is_none())
+                .map(String::from),
+            SlackId::Destination(id) => room(id).map(String::from),
             SlackId::Group(_) => None,
         }
-        .cloned()
     }
 
     /// The id that the user or room `name` had at Slack. A later owner of a user name has none.

@@ -162,7 +162,7 @@ impl Overview<'_> {
     fn quote(self, user: &str, msg: &Message, url: &str, language: &Language) -> Read<String> {
         let (told, quoted) =
             self.notification_for(user, (msg, msg.seq.unwrap_or_default()), true, language)?;
-        let title = if told.title.is_empty() { &told.room_id } else { &told.title };
+        let title = if told.title.is_empty() { told.room_id.as_str() } else { &told.title };
         let (room, sender) = (format!("#{}", one_line(title)), one_line(&told.by));
         let values = [("room", &*room), ("sender", &*sender)];
         let heading = if partner(&msg.room_id, &msg.sender_id) == Some(&msg.sender_id) {

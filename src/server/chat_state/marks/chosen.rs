@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::{Followed, Marks};
-use crate::domain::Index;
 use crate::domain::ids::partners;
+use crate::domain::{Index, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::home::{Mark, Marking};
 use crate::server::chat_state::{Denial, MarkEditor, Noted};
@@ -50,11 +50,11 @@ impl Marks {
     pub(super) fn followers_of_thread(
         &self,
         root: Index,
-        mut participants: BTreeSet<String>,
-    ) -> BTreeSet<String> {
+        mut participants: BTreeSet<UserId>,
+    ) -> BTreeSet<UserId> {
         for user in self.choices.of(root) {
             match self.choice_of_thread(user, root) {
-                Some(true) => _ = participants.insert(user.to_string()),
+                Some(true) => _ = participants.insert(user.into()),
                 Some(false) => _ = participants.remove(&**user),
                 None => {}
             }

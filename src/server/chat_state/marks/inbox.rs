@@ -7,9 +7,9 @@
 use std::collections::BTreeSet;
 
 use super::Marks;
-use crate::domain::Index;
 use crate::domain::ids::partners;
 use crate::domain::mentions::{CHANNEL, HERE};
+use crate::domain::{Index, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::{InboxItem, Notify, ReadThread, Reason};
 use crate::server::chat_state::MarkEditor;
@@ -25,7 +25,7 @@ const ITEMS_MAX: usize = 200;
 
 impl Marks {
     /// The message at `index` mentions only `names` now. For the others a reply stays a reply.
-    fn withdraw_mentions(&mut self, index: Index, names: &[String]) {
+    fn withdraw_mentions(&mut self, index: Index, names: &[UserId]) {
         for (user, at) in self.items_at(index).into_iter().filter(|it| !names.contains(&it.0)) {
             let inbox = &mut self.change(&user).inbox;
             if inbox[at].thread.is_some() {
@@ -89,16 +89,16 @@ impl Marks {
     }
 
     /// The accounts whose inbox has the message at `index` as read.
-    pub(crate) fn readers_of_item(&self, index: Index) -> Vec<String> {
+    pub(crate) fn readers_of_item(&self, index: Index) -> Vec<UserId> {
         let items = self.items_at(index).into_iter();
         items.filter(|(user, at)| self.inbox(user)[*at].is_read).map(|(user, _)| user).collect()
     }
 
     /// The accounts whose inbox has the message at `index`, and where.
-    fn items_at(&self, index: Index) -> Vec<(String, usize)> {
+    fn items_at(&self, index: Index) -> Vec<(UserId, usize)> {
         let at = |user: &str| {
             let at = self.inbox(user).binary_search_by_key(&index, |item| item.index).ok()?;
-            Some((user.to_string(), at))
+            Some((user.into(), at))
         };
         self.notified.of(index).filter_map(|user| at(user)).collect()
     }
@@ -111,7 +111,7 @@ impl Marks {
 
 impl MarkEditor<'_> {
     /// Tells the accounts of the CHAT `entry`, which was just stored, perhaps in a `thread`. It also mentions the `grouped` ones.
-    pub(crate) fn announce(&mut self, entry: &Message, thread: Option<Thread>, grouped: &[String]) {
+    pub(crate) fn announce(&mut self, entry: &Message, thread: Option<Thread>, grouped: &[UserId]) {
         let (room_id, item) = (
             &entry.room_id,
             self.item_of(entry, thread.as_ref().filter(|it| !it.in_room).map(|it| it.root)),
@@ -119,7 +119,7 @@ impl MarkEditor<'_> {
         if is_reminder(entry) {
             return self.remind(&entry.sender_id, &item);
         }
-        let mut members: Vec<String> =
+        let mut members: Vec<UserId> =
             self.rooms.group_members(room_id).map_or_default(MemberNames::to_vec);
         // A group that somebody has closed returns with its next message.
         members.iter().for_each(|user| _ = self.add_to_list(user, room_id, item.index - 1));
@@ -129,7 +129,7 @@ impl MarkEditor<'_> {
             let of_conversation = partners(room_id).into_iter().flat_map(<[&str; 2]>::from);
             let users = of_conversation.filter(|user| self.marks.follows(user, room_id));
             let mut followers = self.marks.followers_of(room_id).clone();
-            followers.extend(users.map(String::from));
+            followers.extend(users.map(UserId::from));
             self.add_unless_muted(followers, &item);
         }
         let Some(Thread { root, participants, in_room }) = thread else {
@@ -150,7 +150,7 @@ impl MarkEditor<'_> {
     }
 
     /// The CHAT `entry`, which was just stored, mentions the `users` that are in its room.
-    pub(crate) fn mention_here(&mut self, entry: &Message, users: BTreeSet<String>) {
+    pub(crate) fn mention_here(&mut self, entry: &Message, users: BTreeSet<UserId>) {
         let details = self.messages.details(&entry.room_id, self.now.index);
         let item = self.item_of(entry, details.ok().and_then(|it| it.only_in_thread()));
         self.add_unless_muted(users, &item);
@@ -161,7 +161,7 @@ impl MarkEditor<'_> {
     pub(crate) fn mention_by_edit(
         &mut self,
         edited: &Message,
-        former: &[String],
+        former: &[UserId],
         details: &Details,
     ) {
         let thread = details.only_in_thread();
@@ -169,7 +169,7 @@ impl MarkEditor<'_> {
         let [names, mut users] =
             [self.people.mentioned_in(edited), self.people.mentioned_accounts(edited)]
                 .map(|it| [it, details.grouped.clone()].concat());
-        let means_all = |names: &[String]| names.iter().any(|it| it == CHANNEL || it == HERE);
+        let means_all = |names: &[UserId]| names.iter().any(|it| it == CHANNEL || it == HERE);
         if self.now.has_rules(V0_4) && names != former {
             if !means_all(&names) {
                 self.marks.withdraw_mentions(index, &names);
@@ -209,7 +209,7 @@ impl MarkEditor<'_> {
         }
     }
 
-    fn add_unless_muted(&mut self, users: BTreeSet<String>, item: &InboxItem) {
+    fn add_unless_muted(&mut self, users: BTreeSet<UserId>, item: &InboxItem) {
         for user in users {
             if !self.marks.has_muted(&user, &item.room_id) {
                 self.add_to_inbox(&user, item);

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use self::notes::Notes;
 use super::{Denial, MarkEditor, Relation, SharedTable};
-use crate::domain::Index;
 use crate::domain::ids::partners;
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::{InboxItem, Notify};
 pub(crate) use crate::protocol::entry::rooms::Followed;
 
@@ -28,12 +28,12 @@ pub(crate) const FOLLOWED_MAX: usize = 1000;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct AccountRooms {
-    pub(crate) followed: BTreeMap<String, Followed>,
+    pub(crate) followed: BTreeMap<RoomId, Followed>,
     /// By index, without their messages.
     pub(crate) inbox: Vec<InboxItem>,
     /// The room of each saved message.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) saved: BTreeMap<Index, String>,
+    pub(crate) saved: BTreeMap<Index, RoomId>,
     /// By root: whether the account has chosen to follow a thread, or not to.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) threads: BTreeMap<Index, bool>,
@@ -44,39 +44,39 @@ pub(crate) struct AccountRooms {
 /// The marks of all users. A snapshot shares them.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Marks {
-    notes: SharedTable<Arc<Notes>>,
-    by_user: SharedTable<Arc<AccountRooms>>,
+    notes: SharedTable<UserId, Arc<Notes>>,
+    by_user: SharedTable<UserId, Arc<AccountRooms>>,
     /// The accounts whose clients are not told of a change yet. No part of the replicated state.
-    changed: BTreeSet<String>,
+    changed: BTreeSet<UserId>,
     /// The same for the rooms that have gained or lost a follower.
-    changed_rooms: BTreeSet<String>,
+    changed_rooms: BTreeSet<RoomId>,
     /// The same for those followers, until other sites are told.
-    moved: BTreeSet<String>,
+    moved: BTreeSet<UserId>,
     /// An index of `by_user`: the accounts that follow each room, without conversations.
-    followers: BTreeMap<String, BTreeSet<String>>,
+    followers: BTreeMap<RoomId, BTreeSet<UserId>>,
     /// Another one: the time of each account's next timer.
-    next_timers: BTreeSet<(u64, String)>,
+    next_timers: BTreeSet<(u64, UserId)>,
     /// Another one: the latest [`relies_on_ms`](crate::protocol::content::timer::Timer::relies_on_ms) of each account's timers.
-    latest_plans: BTreeSet<(u64, String)>,
+    latest_plans: BTreeSet<(u64, UserId)>,
     /// Another one: the root of each thread about which an account has made a choice.
-    choices: Relation<Index, Box<str>>,
+    choices: Relation<Index, UserId>,
     /// Another one: the accounts that have each message in their inbox.
-    notified: Relation<Index, Box<str>>,
+    notified: Relation<Index, UserId>,
     /// Another one: the accounts that have saved each message.
-    savers: Relation<Index, Box<str>>,
+    savers: Relation<Index, UserId>,
 }
 
 impl Marks {
-    pub(super) fn by_user(&self) -> &SharedTable<Arc<AccountRooms>> {
+    pub(super) fn by_user(&self) -> &SharedTable<UserId, Arc<AccountRooms>> {
         &self.by_user
     }
 
-    pub(super) fn followers(&self) -> &BTreeMap<String, BTreeSet<String>> {
+    pub(super) fn followers(&self) -> &BTreeMap<RoomId, BTreeSet<UserId>> {
         &self.followers
     }
 
     /// Takes the accounts whose rooms other sites are not told of yet.
-    pub(super) fn take_moved(&mut self) -> BTreeSet<String> {
+    pub(super) fn take_moved(&mut self) -> BTreeSet<UserId> {
         std::mem::take(&mut self.moved)
     }
 
@@ -139,8 +139,8 @@ impl Marks {
         }
     }
 
-    pub(crate) fn followers_of(&self, room_id: &str) -> &BTreeSet<String> {
-        static NOBODY: BTreeSet<String> = BTreeSet::new();
+    pub(crate) fn followers_of(&self, room_id: &str) -> &BTreeSet<UserId> {
+        static NOBODY: BTreeSet<UserId> = BTreeSet::new();
         self.followers.get(room_id).unwrap_or(&NOBODY)
     }
 
@@ -174,17 +174,17 @@ impl Marks {
     }
 
     /// Takes the accounts whose list or inbox has changed since the last call.
-    pub(crate) fn take_changed_accounts(&mut self) -> BTreeSet<String> {
+    pub(crate) fn take_changed_accounts(&mut self) -> BTreeSet<UserId> {
         std::mem::take(&mut self.changed)
     }
 
     /// Takes the rooms whose followers have changed since the last call.
-    pub(crate) fn take_changed_rooms(&mut self) -> BTreeSet<String> {
+    pub(crate) fn take_changed_rooms(&mut self) -> BTreeSet<RoomId> {
         std::mem::take(&mut self.changed_rooms)
     }
 
     /// The rooms on the list of `user`.
-    pub(super) fn followed_by(&self, user: &str) -> impl Iterator<Item = &String> + use<'_> {
+    pub(super) fn followed_by(&self, user: &str) -> impl Iterator<Item = &RoomId> + use<'_> {
         self.by_user.get(user).into_iter().flat_map(|rooms| rooms.followed.keys())
     }
 }

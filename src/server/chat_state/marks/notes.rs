@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::Marks;
-use crate::domain::Index;
+use crate::domain::{Index, RoomId, UserId};
 use crate::server::chat_state::MarkEditor;
 use crate::server::chat_state::SharedTable;
 
@@ -21,7 +21,7 @@ pub(crate) struct UserNotes {
     pub away: String,
     /// For each room and conversation the time of the last message that was read, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub read: BTreeMap<String, u64>,
+    pub read: BTreeMap<RoomId, u64>,
 }
 
 /// The released [`UserNotes`], and what that type cannot take.
@@ -31,15 +31,15 @@ pub(crate) struct Notes {
     pub(super) released: UserNotes,
     /// For the markers that have one: the index of the last message that was read.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(super) read_up_to: BTreeMap<String, Index>,
+    pub(super) read_up_to: BTreeMap<RoomId, Index>,
 }
 
 impl Marks {
-    pub(crate) fn all_notes(&self) -> &SharedTable<Arc<Notes>> {
+    pub(crate) fn all_notes(&self) -> &SharedTable<UserId, Arc<Notes>> {
         &self.notes
     }
 
-    pub(crate) fn restore_notes(&mut self, user: String, notes: Arc<Notes>) {
+    pub(crate) fn restore_notes(&mut self, user: UserId, notes: Arc<Notes>) {
         self.notes.insert(user, notes);
     }
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::Marks;
-use crate::domain::Index;
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::{InboxItem, ReadPosition, Reason};
 use crate::server::chat_state::store::{MessageStore, Read, Seek};
@@ -62,7 +62,7 @@ impl Marks {
     }
 
     /// All markers of `user`, by room.
-    pub(crate) fn read_markers(&self, user: &str) -> BTreeMap<String, ReadPosition> {
+    pub(crate) fn read_markers(&self, user: &str) -> BTreeMap<RoomId, ReadPosition> {
         let rooms = self.user_notes(user).into_iter().flat_map(|notes| notes.read.keys());
         rooms.filter_map(|room| Some((room.clone(), self.read_marker(user, room)?))).collect()
     }
@@ -151,8 +151,8 @@ impl MarkEditor<'_> {
     /// it was unread in some `inboxes`.
     pub(crate) fn import_unread(
         &mut self,
-        first: &[String],
-        inboxes: &[(String, Reason)],
+        first: &[UserId],
+        inboxes: &[(UserId, Reason)],
         item: &InboxItem,
     ) {
         if !self.now.has_rules(V0_9) {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::Marks;
+use crate::domain::UserId;
 use crate::domain::ids::partner;
 use crate::protocol::Message;
 use crate::protocol::content::timer::{Timer, TimerRequest};
@@ -41,12 +42,12 @@ impl Marks {
     }
 
     /// The accounts with a timer that is due at `now_ms`.
-    pub(crate) fn due_accounts(&self, now_ms: u64) -> impl Iterator<Item = &String> {
+    pub(crate) fn due_accounts(&self, now_ms: u64) -> impl Iterator<Item = &UserId> {
         self.next_timers.iter().take_while(move |it| it.0 <= now_ms).map(|it| &it.1)
     }
 
     /// The accounts with a repeating timer that relies on a time after `latest_ms`.
-    pub(crate) fn planning_after(&self, latest_ms: u64) -> impl Iterator<Item = &String> {
+    pub(crate) fn planning_after(&self, latest_ms: u64) -> impl Iterator<Item = &UserId> {
         self.latest_plans
             .iter()
             .rev()
@@ -56,7 +57,7 @@ impl Marks {
 
     /// Makes a `change` that may concern the timers of `user`, and keeps their indexes.
     pub(super) fn with_timers_indexed(&mut self, user: &str, change: impl FnOnce(&mut Self)) {
-        let first = |it: &Self| it.timers(user).first().map(|it| (it.at, user.to_string()));
+        let first = |it: &Self| it.timers(user).first().map(|it| (it.at, UserId::from(user)));
         first(self).inspect(|it| _ = self.next_timers.remove(it));
         let latest = |marks: &Self| {
             marks
@@ -64,7 +65,7 @@ impl Marks {
                 .iter()
                 .filter_map(Timer::relies_on_ms)
                 .max()
-                .map(|ms| (ms, user.to_string()))
+                .map(|ms| (ms, UserId::from(user)))
         };
         latest(self).inspect(|plan| _ = self.latest_plans.remove(plan));
         change(self);

@@ -9,7 +9,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::Index;
+use crate::domain::{Index, UserId};
 use crate::protocol::content::extras::Extras;
 use crate::protocol::content::{Cause, Reaction, SharedFile, Update};
 
@@ -44,13 +44,13 @@ pub(crate) struct Details {
     pub(crate) replies: Vec<Index>,
     /// The first users who have replied.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) repliers: Vec<String>,
+    pub(crate) repliers: Vec<UserId>,
     /// The first accounts that the root or a reply has mentioned by name.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) mentioned: Vec<String>,
+    pub(crate) mentioned: Vec<UserId>,
     /// Who was in the named groups that it mentions. They may have changed when it is edited, or reaches another site.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) grouped: Vec<String>,
+    pub(crate) grouped: Vec<UserId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) last_reply_ms: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]

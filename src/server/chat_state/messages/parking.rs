@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use super::{BLOCK_BYTES, MessageStorage, Room};
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 use crate::protocol::Message;
 use crate::server::chat_state::store::Read;
 use crate::storage::history::BlockId;
@@ -93,7 +93,7 @@ impl MessageStorage {
     }
 
     /// The rooms that `parking` parks, the oldest tail first. There are none until all servers have the same tails.
-    fn parked_by(&self, parking: Parking) -> impl Iterator<Item = (&String, &Room)> {
+    fn parked_by(&self, parking: Parking) -> impl Iterator<Item = (&RoomId, &Room)> {
         let most =
             if self.has_shared_blocks() && self.unconverted.is_empty() { PARKED_MAX } else { 0 };
         let tails =

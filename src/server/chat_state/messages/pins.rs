@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::MessageStorage;
 use super::details::Details;
-use crate::domain::Index;
 use crate::domain::ids::partners;
+use crate::domain::{Index, RoomId};
 use crate::protocol::Message;
 use crate::protocol::content::Cause;
 use crate::protocol::content::home::Pin;
@@ -18,7 +18,7 @@ use crate::server::chat_state::{Denial, MessageEditor, Noted, People};
 pub(crate) const PINS_MAX: usize = 100;
 
 /// The pinned messages of each room.
-pub(crate) type Pins = BTreeMap<String, BTreeSet<Index>>;
+pub(crate) type Pins = BTreeMap<RoomId, BTreeSet<Index>>;
 
 impl MessageStorage {
     /// These messages with what the first line of a snapshot says about them.

@@ -2,7 +2,7 @@
 
 use super::MessageStorage;
 use super::times::Times;
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 use crate::protocol::Message;
 use crate::protocol::content::bots::Moment;
 use crate::protocol::content::{HistoryRequest, HistoryStart};
@@ -106,7 +106,7 @@ impl MessageStorage {
     /// Where the history of `rooms` begins, if entries after the index `read` were dropped.
     pub(crate) fn history_start<'a>(
         &self,
-        rooms: impl IntoIterator<Item = &'a String>,
+        rooms: impl IntoIterator<Item = &'a RoomId>,
         read: Index,
     ) -> Option<HistoryStart> {
         let rooms = rooms.into_iter().filter_map(|room_id| self.summary(room_id));

@@ -3,8 +3,8 @@
 use super::MessageStorage;
 use super::details::Details;
 use super::dropped::EraseReactions;
-use crate::domain::Index;
 use crate::domain::ids::partners;
+use crate::domain::{Index, UserId};
 use crate::protocol::content::controls::Revision;
 use crate::protocol::content::extras::Extras;
 use crate::protocol::content::home::Pin;
@@ -46,7 +46,7 @@ pub(crate) fn goes_to_room(entry: &Message) -> bool {
 pub(crate) struct Thread {
     pub(crate) root: Index,
     /// Those who have written in it, or were mentioned.
-    pub(crate) participants: Vec<String>,
+    pub(crate) participants: Vec<UserId>,
     /// Whether that reply also goes to the room.
     pub(crate) in_room: bool,
 }
@@ -251,7 +251,7 @@ impl MessageEditor<'_> {
         if details.replies.len() >= REPLIES_MAX {
             return None;
         }
-        let add = |users: &mut Vec<String>, user: String| {
+        let add = |users: &mut Vec<UserId>, user: UserId| {
             if users.len() < PARTICIPANTS_MAX && !users.contains(&user) {
                 users.push(user);
             }

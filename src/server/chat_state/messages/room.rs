@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use self::outline::Outline;
 use super::block::{Amount, Block, Head, Part, entry_of};
 use super::{Cache, Details, Item, Needs, Read, RoomSummary};
-use crate::domain::Index;
+use crate::domain::{Index, UserId};
 use crate::protocol::{Content, Message, RecordType};
 use crate::server::packed::{Row, Rows};
 use crate::storage::history::{self, BlockId};
@@ -54,7 +54,7 @@ pub(in crate::server::chat_state) struct RoomNotes {
     floors: Vec<(Index, u64)>,
     /// For each sender the number of messages, and the index of the last one. Blocks in the store are discarded unread, so the number may
     /// be too high.
-    senders: Arc<BTreeMap<Box<str>, (u64, Index)>>,
+    senders: Arc<BTreeMap<UserId, (u64, Index)>>,
     /// That of the last block, if it was [parked](super::parking).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     outline: Option<Outline>,

@@ -369,6 +369,7 @@ fn conversations_without_news_cost_nothing() {
     let news = |storage: &MessageStorage| -> Vec<String> {
         MessageStore::rooms(storage, WhichRooms::Conversations { user: "alice", after: count })
             .cloned()
+            .map(String::from)
             .collect()
     };
     let began = processor_time();

@@ -9,8 +9,8 @@ use super::block::{Block, Head, Part, entry_of};
 use super::room::RoomNotes;
 use super::times::{SavedMarks, Times};
 use super::{BLOCK_BYTES, BLOCK_BYTES_LEAST, Cache, Details, Item, MessageStorage, Room, size_of};
-use crate::domain::Index;
 use crate::domain::ids::Name;
+use crate::domain::{Index, RoomId};
 use crate::protocol::{Message, RecordType};
 use crate::server::chat_state::SharedMap;
 use crate::server::packed::{Row, Rows};
@@ -67,12 +67,12 @@ pub(in super::super) struct FrozenRooms {
     /// For the first line of the snapshot.
     pub(in super::super) history: Option<SavedHistory>,
     has_blocks: bool,
-    rooms: SharedMap<Room>,
+    rooms: SharedMap<RoomId, Room>,
 }
 
 impl FrozenRooms {
     /// The rooms with discarded entries, each with the last index of those.
-    pub(in super::super) fn forgotten(&self) -> impl Iterator<Item = (&String, Index)> {
+    pub(in super::super) fn forgotten(&self) -> impl Iterator<Item = (&RoomId, Index)> {
         self.rooms.iter().map(|(id, room)| (id, room.forgotten)).filter(|(_, seq)| *seq > 0)
     }
 
@@ -104,7 +104,7 @@ pub(in super::super) struct Loader {
     /// Before the first conversion: each index, with the time and the size of its message.
     places: Vec<(Index, Option<(u64, u64)>)>,
     /// Also then: the tombstones whose deletion has not come yet, each with its room and the index of that.
-    gone: BTreeMap<Index, (String, Index)>,
+    gone: BTreeMap<Index, (RoomId, Index)>,
 }
 
 impl Loader {
@@ -298,7 +298,7 @@ impl MessageStorage {
             for row in rows {
                 let msg = row.to_message().map(|old| {
                     let sender_id = user(&old.sender_id).into();
-                    Message { sender_id, room_id: name.to_string(), ..old }
+                    Message { sender_id, room_id: RoomId::from(&name), ..old }
                 });
                 // The indexes are in order, and each entry has its message.
                 let restored = loader.entry(&name, entry_of(&row), msg.as_ref());
@@ -326,7 +326,7 @@ impl MessageStorage {
 
     /// Whether `other` has the same messages. Blocks with the same hash are not read.
     pub(in super::super) fn has_same_messages(&self, other: &Self) -> bool {
-        let in_use = |(_, room): &(&String, &Room)| room.amount().entries() > 0;
+        let in_use = |(_, room): &(&RoomId, &Room)| room.amount().entries() > 0;
         let (own, others) =
             (|| self.rooms.iter().filter(in_use), || other.rooms.iter().filter(in_use));
         own().map(|(id, _)| id).eq(others().map(|(id, _)| id))
@@ -340,7 +340,7 @@ impl MessageStorage {
     /// The rooms with messages, by name.
     #[doc(hidden)]
     #[cfg(test)]
-    pub(crate) fn rooms(&self) -> impl Iterator<Item = (&String, &Room)> {
+    pub(crate) fn rooms(&self) -> impl Iterator<Item = (&RoomId, &Room)> {
         self.rooms.iter()
     }
 }

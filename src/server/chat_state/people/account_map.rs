@@ -8,7 +8,7 @@ use std::ops::{Deref, RangeInclusive};
 
 use super::accounts::Account;
 use super::tags::Tag;
-use crate::domain::Index;
+use crate::domain::{Index, UserId};
 use crate::protocol::content::Role;
 use crate::server::chat_state::SharedTable;
 
@@ -31,24 +31,24 @@ impl Listing {
 }
 
 /// Accounts with their names.
-type Tagged<'a> = std::vec::IntoIter<(&'a String, &'a Account)>;
+type Tagged<'a> = std::vec::IntoIter<(&'a UserId, &'a Account)>;
 
 /// See the module.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct AccountMap {
-    by_name: SharedTable<Account>,
+    by_name: SharedTable<UserId, Account>,
     /// The keys of `by_name`, for listing the accounts page by page.
-    names: BTreeSet<String>,
+    names: BTreeSet<UserId>,
     /// The names that the last entry has touched, each with its listing before that. No part of the replicated state.
-    touched: BTreeMap<String, Option<Listing>>,
+    touched: BTreeMap<UserId, Option<Listing>>,
     /// An index of the other accounts: the log time at which each of their tokens expires, or has expired.
-    expiries: BTreeSet<(u64, String)>,
+    expiries: BTreeSet<(u64, UserId)>,
     /// Another one: their tags.
-    tags: BTreeSet<(Tag, String)>,
+    tags: BTreeSet<(Tag, UserId)>,
 }
 
 impl Deref for AccountMap {
-    type Target = SharedTable<Account>;
+    type Target = SharedTable<UserId, Account>;
 
     fn deref(&self) -> &Self::Target {
         &self.by_name
@@ -56,7 +56,7 @@ impl Deref for AccountMap {
 }
 
 impl AccountMap {
-    pub(super) fn of(by_name: SharedTable<Account>) -> Self {
+    pub(super) fn of(by_name: SharedTable<UserId, Account>) -> Self {
         let expiries = by_name.keys().flat_map(|name| expiries_of(&by_name, name)).collect();
         let tags = by_name.keys().flat_map(|name| tags_of(&by_name, name)).collect();
         let names = by_name.keys().cloned().collect();
@@ -90,7 +90,7 @@ impl AccountMap {
         self.by_name.get_mut(name)
     }
 
-    pub(super) fn insert(&mut self, name: String, account: Account) {
+    pub(super) fn insert(&mut self, name: UserId, account: Account) {
         self.touch(&name);
         self.names.insert(name.clone());
         self.by_name.insert(name, account);
@@ -114,13 +114,13 @@ impl AccountMap {
     }
 
     /// The users whose login or role the last entry may have changed.
-    pub(crate) fn touched(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn touched(&self) -> impl Iterator<Item = &UserId> {
         self.touched.keys()
     }
 
     /// The accounts that the last entry has added or removed, or that PEOPLE now lists differently.
-    pub(crate) fn relisted(&self) -> impl Iterator<Item = &String> {
-        let differs = |(name, before): &(&String, &Option<Listing>)| {
+    pub(crate) fn relisted(&self) -> impl Iterator<Item = &UserId> {
+        let differs = |(name, before): &(&UserId, &Option<Listing>)| {
             self.by_name.get(name).map(Listing::of) != **before
         };
         self.touched.iter().filter(differs).map(|(name, _)| name)
@@ -129,20 +129,20 @@ impl AccountMap {
     /// The first expiry of a token after the log time `ms`.
     pub(crate) fn next_expiry_after(&self, ms: u64) -> Option<u64> {
         let first = ms.saturating_add(1);
-        let indexed = self.expiries.range((first, String::new())..).next().map(|(ms, _)| *ms);
+        let indexed = self.expiries.range((first, UserId::default())..).next().map(|(ms, _)| *ms);
         self.unindexed().map(|(ms, _)| ms).filter(|ms| *ms >= first).chain(indexed).min()
     }
 
     /// The accounts with a token that expires at one of these log `times`.
-    pub(crate) fn expiring(&self, times: RangeInclusive<u64>) -> BTreeSet<String> {
-        let later = self.expiries.range((*times.start(), String::new())..);
+    pub(crate) fn expiring(&self, times: RangeInclusive<u64>) -> BTreeSet<UserId> {
+        let later = self.expiries.range((*times.start(), UserId::default())..);
         let indexed = later.take_while(|(ms, _)| times.contains(ms)).cloned();
         let all = indexed.chain(self.unindexed().filter(|(ms, _)| times.contains(ms)));
         all.map(|(_, name)| name).collect()
     }
 
     /// The accounts after the name `after`, by name.
-    pub(crate) fn after(&self, after: &str) -> impl Iterator<Item = (&String, &Account)> + use<'_> {
+    pub(crate) fn after(&self, after: &str) -> impl Iterator<Item = (&UserId, &Account)> + use<'_> {
         let names = self.names.range::<str, _>((Excluded(after), Unbounded));
         names.filter_map(|name| Some((name, self.by_name.get(name)?)))
     }
@@ -154,25 +154,31 @@ impl AccountMap {
 
     /// The first `most` accounts with `tag` after the name `after`.
     pub(crate) fn tagged_after(&self, tag: &Tag, after: &str, most: usize) -> Tagged<'_> {
-        let later = self.tags.range((Excluded((tag.clone(), after.to_owned())), Unbounded));
+        let later = self.tags.range((Excluded((tag.clone(), after.into())), Unbounded));
         let indexed = later.take_while(|(other, _)| other == tag).take(most).map(|(_, name)| name);
-        let has_tag = |name: &&String| tags_of(&self.by_name, name).any(|(other, _)| other == *tag);
+        let has_tag = |name: &&UserId| tags_of(&self.by_name, name).any(|(other, _)| other == *tag);
         let touched = self.touched().filter(|name| name.as_str() > after).filter(has_tag);
-        let names: BTreeSet<&String> = indexed.chain(touched).collect();
+        let names: BTreeSet<&UserId> = indexed.chain(touched).collect();
         let accounts = names.into_iter().filter_map(|name| Some((name, self.by_name.get(name)?)));
         accounts.take(most).collect::<Vec<_>>().into_iter()
     }
 
-    fn unindexed(&self) -> impl Iterator<Item = (u64, String)> {
+    fn unindexed(&self) -> impl Iterator<Item = (u64, UserId)> {
         self.touched().flat_map(|name| expiries_of(&self.by_name, name))
     }
 }
 
-fn expiries_of(accounts: &SharedTable<Account>, name: &str) -> impl Iterator<Item = (u64, String)> {
+fn expiries_of(
+    accounts: &SharedTable<UserId, Account>,
+    name: &str,
+) -> impl Iterator<Item = (u64, UserId)> {
     accounts.get(name).into_iter().flat_map(Account::expiries).map(move |ms| (ms, name.into()))
 }
 
-fn tags_of(accounts: &SharedTable<Account>, name: &str) -> impl Iterator<Item = (Tag, String)> {
+fn tags_of(
+    accounts: &SharedTable<UserId, Account>,
+    name: &str,
+) -> impl Iterator<Item = (Tag, UserId)> {
     accounts.get(name).into_iter().flat_map(Tag::all_of).map(move |tag| (tag, name.into()))
 }
 
@@ -183,7 +189,7 @@ mod tests {
     #[test]
     fn tags_follow_each_change_and_are_listed_by_name() {
         let staff = |map: &AccountMap, after, most| -> Vec<String> {
-            map.tagged_after(&Tag::Staff, after, most).map(|(name, _)| name.clone()).collect()
+            map.tagged_after(&Tag::Staff, after, most).map(|(name, _)| name.into()).collect()
         };
         let mut map = AccountMap::default();
         for (name, role) in [("ann", Role::Member), ("bob", Role::Admin), ("cem", Role::Admin)] {

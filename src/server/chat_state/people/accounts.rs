@@ -19,7 +19,7 @@ use super::keys::Keys;
 use super::sessions::Session;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::sentence::sentence;
-use crate::domain::{Index, TokenId};
+use crate::domain::{Index, TokenId, UserId};
 use crate::protocol::content::{
     AccountContent, AccountStatus, Device, NewLogin, NewToken, Role, TokenStatus,
 };
@@ -317,7 +317,7 @@ impl People {
         &self,
         after: &str,
         most: usize,
-    ) -> impl Iterator<Item = (&String, &Account)> {
+    ) -> impl Iterator<Item = (&UserId, &Account)> {
         self.accounts.after(after).take(most)
     }
 }

@@ -8,9 +8,9 @@ use std::collections::{BTreeMap, VecDeque};
 use serde::{Deserialize, Serialize};
 
 use super::People;
-use crate::domain::Index;
 use crate::domain::hash::hash_of;
 use crate::domain::provider::Subject;
+use crate::domain::{Index, UserId};
 use crate::server::chat_state::rooms::old_lists;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
@@ -20,7 +20,7 @@ use crate::server::chat_state::{Denial, MessageStorage, PeopleEditor};
 const FORMER_MAX: usize = 100_000;
 
 /// By name: the indexes of the entries that have created and removed its last account.
-pub(crate) type FormerAccounts = BTreeMap<String, (Index, Index)>;
+pub(crate) type FormerAccounts = BTreeMap<UserId, (Index, Index)>;
 
 /// What the state keeps of removed accounts.
 #[derive(Clone, Debug, Default)]
@@ -42,7 +42,7 @@ fn digest_of(Subject { issuer, id }: &Subject) -> String {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Erasure {
     /// Its name.
-    pub user: String,
+    pub user: UserId,
     /// The index of the entry that created it.
     pub since: Index,
     /// The index of the entry that removed it.

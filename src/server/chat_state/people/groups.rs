@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::People;
+use crate::domain::UserId;
 use crate::protocol::Message;
 use crate::protocol::content::home::Groups;
 use crate::server::chat_state::{Denial, Rights};
@@ -20,12 +21,12 @@ impl People {
     }
 
     /// The members that `@name` mentions. An account with that name comes first.
-    pub(crate) fn group(&self, name: &str) -> Option<&BTreeSet<String>> {
+    pub(crate) fn group(&self, name: &str) -> Option<&BTreeSet<UserId>> {
         self.team.groups.get(name).filter(|_| !self.has_account(name))
     }
 
     /// The members of the groups that the CHAT `msg` mentions.
-    pub(crate) fn grouped_in(&self, msg: &Message) -> Vec<String> {
+    pub(crate) fn grouped_in(&self, msg: &Message) -> Vec<UserId> {
         if self.team.groups.is_empty() {
             return Vec::new();
         }
@@ -33,7 +34,7 @@ impl People {
     }
 
     /// The members of the groups among `names`, up to the limit of one message.
-    pub(crate) fn members_of_groups(&self, names: &[String]) -> Vec<String> {
+    pub(crate) fn members_of_groups(&self, names: &[UserId]) -> Vec<UserId> {
         let members: BTreeSet<_> =
             names.iter().filter_map(|name| self.group(name)).flatten().collect();
         members.into_iter().take(GROUPED_MAX).cloned().collect()
@@ -43,7 +44,7 @@ impl People {
     pub(crate) fn change_group(
         &mut self,
         name: &str,
-        members: BTreeSet<String>,
+        members: BTreeSet<UserId>,
     ) -> Result<(), Denial> {
         let is_new = !members.is_empty() && !self.team.groups.contains_key(name);
         if is_new && self.has_account(name) {
@@ -58,7 +59,7 @@ impl People {
         }
     }
 
-    pub(crate) fn set_group(&mut self, name: &str, members: BTreeSet<String>) {
+    pub(crate) fn set_group(&mut self, name: &str, members: BTreeSet<UserId>) {
         self.team.groups.insert(name.into(), members);
         self.team.groups.retain(|_, it| !it.is_empty());
     }

@@ -1,6 +1,7 @@
 //! Which accounts a message mentions.
 
 use super::People;
+use crate::domain::UserId;
 use crate::domain::mentions::{
     CHANNEL, HERE, Mention, each_mention, exact, known_mentions, names_in, old,
 };
@@ -9,7 +10,7 @@ use crate::server::chat_state::upgrade::RulesVersion::{self, V0_4, V0_5};
 
 impl People {
     /// The accounts and groups that the CHAT `msg` mentions, and [`CHANNEL`] and [`HERE`].
-    pub(crate) fn mentioned_in(&self, msg: &Message) -> Vec<String> {
+    pub(crate) fn mentioned_in(&self, msg: &Message) -> Vec<UserId> {
         let text = msg.post().text();
         if self.now.has_rules(V0_5) {
             self.mentions_by_any_name(text)
@@ -18,7 +19,7 @@ impl People {
         }
     }
 
-    fn mentions_by_any_name(&self, text: &str) -> Vec<String> {
+    fn mentions_by_any_name(&self, text: &str) -> Vec<UserId> {
         names_in(&self.each_mention(text))
     }
 
@@ -41,16 +42,16 @@ impl People {
         (names(&plain) == names(post)).then_some(plain)
     }
 
-    pub(crate) fn mentions_by_rules(&self, text: &str, rules: RulesVersion) -> Vec<String> {
+    pub(crate) fn mentions_by_rules(&self, text: &str, rules: RulesVersion) -> Vec<UserId> {
         let is_known = |name: &str| [CHANNEL, HERE].contains(&name) || self.has_account(name);
         if rules >= V0_4 {
             return known_mentions(text, is_known);
         }
-        old::mentions(text).into_iter().filter(|name| is_known(name)).collect()
+        old::mentions(text).into_iter().filter(|name| is_known(name)).map(UserId::from).collect()
     }
 
     /// The accounts that the CHAT `msg` mentions by name.
-    pub(crate) fn mentioned_accounts(&self, msg: &Message) -> Vec<String> {
+    pub(crate) fn mentioned_accounts(&self, msg: &Message) -> Vec<UserId> {
         self.mentioned_in(msg).into_iter().filter(|name| self.has_account(name)).collect()
     }
 }

@@ -8,6 +8,7 @@ use self::former::RemovedAccounts;
 use self::organisation::Team;
 use self::sessions::{SavedSession, Session, Sessions};
 use super::{Now, SharedTable};
+use crate::domain::UserId;
 use crate::domain::shown_names::ShownNames;
 
 mod account_map;
@@ -35,7 +36,7 @@ pub(crate) struct People {
     removed: RemovedAccounts,
     team: Team,
     /// An index of `accounts`: the restricted guests that are not disabled.
-    restricted: BTreeSet<String>,
+    restricted: BTreeSet<UserId>,
     /// Another one: their display names.
     shown: ShownNames,
     /// Each question about a login depends on it, because tokens expire.
@@ -45,7 +46,7 @@ pub(crate) struct People {
 impl People {
     /// Those in the first line of a snapshot. Their sessions [follow](Self::restore_session).
     pub(super) fn restored(
-        accounts: SharedTable<Account>,
+        accounts: SharedTable<UserId, Account>,
         removed: RemovedAccounts,
         team: Team,
         now: Now,
@@ -57,7 +58,7 @@ impl People {
         Self { accounts, sessions: Sessions::default(), removed, team, restricted, shown, now }
     }
 
-    pub(crate) fn restricted(&self) -> &BTreeSet<String> {
+    pub(crate) fn restricted(&self) -> &BTreeSet<UserId> {
         &self.restricted
     }
 
@@ -92,7 +93,7 @@ impl People {
     }
 
     /// Forgets the sessions that were silent for too long. Returns the names of guests that are free now.
-    pub(super) fn expire_sessions(&mut self) -> Vec<String> {
+    pub(super) fn expire_sessions(&mut self) -> Vec<UserId> {
         self.sessions.forget(self.now.removal_ms())
     }
 

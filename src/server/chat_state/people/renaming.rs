@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::People;
 use super::accounts::Account;
+use crate::domain::UserId;
 use crate::domain::ids::Name;
 use crate::server::chat_state::names::Renamed;
 
@@ -26,16 +27,16 @@ impl People {
 
     /// If accounts get the same name, the one that was registered first keeps it, with its password. Returns the old
     /// name of each account's owner.
-    fn convert_accounts(&mut self, users: &mut Renamed) -> BTreeMap<Name, String> {
-        let mut old: Vec<(String, Account)> =
+    fn convert_accounts(&mut self, users: &mut Renamed) -> BTreeMap<Name, UserId> {
+        let mut old: Vec<(UserId, Account)> =
             self.accounts.iter().map(|(name, account)| (name.clone(), account.clone())).collect();
         self.accounts = super::AccountMap::default();
         old.sort_by_key(|(_, account)| account.since);
-        let mut owners: BTreeMap<Name, String> = BTreeMap::new();
+        let mut owners: BTreeMap<Name, UserId> = BTreeMap::new();
         for (user, account) in old {
             let name = users.name(&user);
             let Some(owner) = owners.get(&name) else {
-                self.accounts.insert(name.to_string(), account);
+                self.accounts.insert(UserId::from(&name), account);
                 owners.insert(name, user);
                 continue;
             };

@@ -63,7 +63,7 @@ use serde::{Deserialize, Serialize};
 
 use super::accounts::Login;
 use crate::domain::fast_map::FastMap;
-use crate::domain::{Index, TokenId};
+use crate::domain::{Index, TokenId, UserId};
 use crate::protocol::content::is_authenticated;
 
 mod seen;
@@ -79,7 +79,7 @@ pub struct Session {
     /// Its id.
     id: Arc<str>,
     /// Its user.
-    pub user: String,
+    pub user: UserId,
     /// What it has logged in with, if its user has an account. The account decides whether this still counts.
     pub login: Option<Login>,
     /// The index of the entry with which this session took its name. 0 if the name is not its own, or has an account.
@@ -93,7 +93,14 @@ pub struct Session {
 impl Session {
     fn new(id: &Arc<str>) -> Self {
         let user = String::new();
-        Self { id: id.clone(), user, login: None, since: 0, seen: Seen::default(), used_ms: 0 }
+        Self {
+            id: id.clone(),
+            user: user.into(),
+            login: None,
+            since: 0,
+            seen: Seen::default(),
+            used_ms: 0,
+        }
     }
 
     /// Its id.
@@ -135,7 +142,7 @@ impl Session {
 /// The form of a session in a snapshot.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct SavedSession {
-    user: String,
+    user: UserId,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[serde(alias = "token_hash", deserialize_with = "is_authenticated")]
     authenticated: bool,
@@ -159,7 +166,7 @@ pub(crate) struct Sessions {
     /// Each session once, by the log time of its last use or an earlier one; see the module.
     by_age: BTreeSet<(u64, Arc<str>)>,
     /// The guest session that owns each name: the one whose `since` is not 0.
-    guests: BTreeMap<String, Arc<str>>,
+    guests: BTreeMap<UserId, Arc<str>>,
 }
 
 impl Sessions {
@@ -248,7 +255,7 @@ impl Sessions {
 
     /// Removes the sessions whose last use was too long before the log time `now_ms`. Returns the names of guests that
     /// are free now.
-    pub(crate) fn forget(&mut self, now_ms: u64) -> Vec<String> {
+    pub(crate) fn forget(&mut self, now_ms: u64) -> Vec<UserId> {
         let mut free = Vec::new();
         let is_too_old = |used_ms: u64| used_ms.saturating_add(SESSION_KEPT_MS) < now_ms;
         while self.by_age.first().is_some_and(|(noted_ms, _)| is_too_old(*noted_ms)) {
@@ -259,7 +266,7 @@ impl Sessions {
                 }
                 _ => {
                     let user = self.by_id.remove(&id).map(|session| session.user.clone());
-                    let is_holder = |user: &String| self.guests.get(user) == Some(&id);
+                    let is_holder = |user: &UserId| self.guests.get(user) == Some(&id);
                     free.extend(user.filter(is_holder));
                 }
             }

@@ -8,10 +8,9 @@ use std::ops::Range;
 
 use super::wording::Wording;
 use super::{Pushes, Subscribed};
-use crate::domain::Index;
 use crate::domain::formatting::unformatted;
-use crate::domain::ids::partners;
 use crate::domain::mentions::exact;
+use crate::domain::{Index, RoomId};
 use crate::protocol::Message;
 use crate::protocol::content::{Notification, Notify, Reason};
 use crate::server::chat_state::Overview;
@@ -116,7 +115,7 @@ impl<'a> Overview<'a> {
             self.0.messages.history().rooms(WhichRooms::Conversations { user, after });
         followed
             .chain(conversations.filter(|it| !self.0.marks.follows(user, it)))
-            .map(String::as_str)
+            .map(RoomId::as_str)
             .collect()
     }
 
@@ -181,14 +180,16 @@ impl<'a> Overview<'a> {
         let text = said.action().unwrap_or(said.text().into());
         let name = self.0.people.account(&msg.sender_id).map(|it| &it.display_name);
         let is_private =
-            partners(&msg.room_id).is_some() || self.0.rooms.group_members(&msg.room_id).is_some();
+            msg.room_id.partners().is_some() || self.0.rooms.group_members(&msg.room_id).is_some();
         Notification {
             room_id: msg.room_id.clone(),
             title: self.0.rooms.about(&msg.room_id).title.clone(),
             heading: String::new(),
             index,
             ms: msg.timestamp.unwrap_or_default(),
-            by: name.filter(|name| !name.is_empty()).unwrap_or(&msg.sender_id).clone(),
+            by: name
+                .filter(|name| !name.is_empty())
+                .map_or_else(|| msg.sender_id.to_string(), Clone::clone),
             text: beginning_of(&exact::plain(&text)),
             is_private,
             is_urgent: is_private || is_personal,

@@ -2,6 +2,7 @@
 //!
 //! Pages and servers store some notices in English. `web/chat/messages/notices.js` translates the same ones for the page.
 
+use crate::domain::UserId;
 use crate::domain::formatting::unformatted;
 use crate::domain::markup::plain::{Names, plain};
 use crate::domain::mentions::exact::{END, SPACE};
@@ -240,7 +241,7 @@ fn old_missed(line: &str) -> Option<Missed> {
         let (mention, names) = alone.or_else(|| subject.split_once(" does not notify "))?;
         (mention, names.split(", "))
     };
-    Some(Missed { mention: mention.into(), why, users: users.map(String::from).collect() })
+    Some(Missed { mention: mention.into(), why, users: users.map(UserId::from).collect() })
 }
 
 fn is_link(text: &str) -> bool {

@@ -12,6 +12,7 @@
 use super::members::{MemberNames, Rank};
 use super::membership::MemberChange;
 use super::{Rooms, old_lists};
+use crate::domain::RoomId;
 use crate::domain::ids::partners;
 use crate::protocol::content::import::Readers;
 use crate::protocol::content::{AccessChange, ListedRoom, Notify};
@@ -23,7 +24,7 @@ use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Now, Rights, RoomEditor};
 
 /// The access lists by room.
-pub(crate) type AccessLists = SharedMap<Access>;
+pub(crate) type AccessLists = SharedMap<RoomId, Access>;
 
 impl Access {
     /// That of a private room which a CREATE makes.

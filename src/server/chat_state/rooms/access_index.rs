@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Rooms;
 use super::access::Access;
+use crate::domain::RoomId;
 use crate::domain::ids::Name;
 use crate::domain::shown_names::key_of;
 use crate::server::chat_state::Relation;
@@ -35,9 +36,9 @@ fn properties_of(access: &Access) -> Vec<Property> {
 /// See the module.
 #[derive(Clone, Debug, Default)]
 pub(super) struct AccessIndex {
-    rooms: Relation<Property, String>,
+    rooms: Relation<Property, RoomId>,
     /// What `rooms` has of each room.
-    properties: BTreeMap<String, Vec<Property>>,
+    properties: BTreeMap<RoomId, Vec<Property>>,
 }
 
 impl AccessIndex {
@@ -57,8 +58,8 @@ impl Rooms {
     pub(crate) fn lists_with(
         &self,
         property: Property,
-    ) -> impl Iterator<Item = (&String, &Access)> {
-        let rooms: BTreeSet<&String> =
+    ) -> impl Iterator<Item = (&RoomId, &Access)> {
+        let rooms: BTreeSet<&RoomId> =
             self.index.rooms.of(property).chain(&self.touched.rooms).collect();
         rooms.into_iter().filter_map(|room_id| Some((room_id, self.access.get(room_id)?)))
     }
@@ -72,7 +73,7 @@ mod tests {
     fn a_title_is_found_during_its_entry_afterwards_and_after_a_restart() {
         let mut rooms = Rooms::default();
         let titled = |rooms: &Rooms, key: &str| -> Vec<String> {
-            rooms.lists_with(Property::Title(key.into())).map(|(id, _)| id.clone()).collect()
+            rooms.lists_with(Property::Title(key.into())).map(|(id, _)| id.into()).collect()
         };
         rooms.access_mut("other").about.title = "Garden".into();
         for (title, key, former) in

@@ -9,8 +9,8 @@ use super::access::Access;
 use super::members::{Member, Rank};
 use super::membership::MemberChange;
 use super::{RoomRules, Rooms};
-use crate::domain::Index;
 use crate::domain::ids::Name;
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::{InboxItem, Invite, Reason, Role, Rule};
 use crate::protocol::{Change, Entry, Message};
 use crate::server::chat_state::sites::Sites;
@@ -20,13 +20,13 @@ use crate::server::chat_state::{Denial, Noted, Now, Rights, RoomEditor};
 const ADMIT: MemberChange = MemberChange::Admit(Rank::Invited);
 
 /// The `sender` of a CREATE, and the accounts that it has `named`.
-pub(crate) fn members_of(sender: &str, named: &[Name]) -> BTreeSet<String> {
-    named.iter().map(Name::to_string).chain([sender.into()]).collect()
+pub(crate) fn members_of(sender: &str, named: &[Name]) -> BTreeSet<UserId> {
+    named.iter().map(UserId::from).chain([sender.into()]).collect()
 }
 
 impl Rooms {
     /// The group of exactly these `members`.
-    pub(crate) fn group_of(&self, members: &BTreeSet<String>) -> Option<String> {
+    pub(crate) fn group_of(&self, members: &BTreeSet<UserId>) -> Option<RoomId> {
         self.rooms_of(members.first()?, Rank::Joined)
             .into_iter()
             .find(|room_id| self.group_members(room_id).is_some_and(|it| it.iter().eq(members)))
@@ -64,7 +64,7 @@ impl RoomEditor<'_> {
     }
 
     /// Makes `room_id` anew, without the rules and roles of an earlier room with this name.
-    pub(crate) fn found_room(&mut self, room_id: &str, access: Access, maker: Option<&String>) {
+    pub(crate) fn found_room(&mut self, room_id: &str, access: Access, maker: Option<&UserId>) {
         for user in self.rooms.records(room_id).map(|it| it.0.clone()).collect::<Vec<_>>() {
             self.put_member(&user, room_id, Some(Member::default()));
         }
@@ -140,9 +140,9 @@ impl RoomEditor<'_> {
 
 impl Rights<'_> {
     /// The name for the new group that the CREATE `entry` asks for.
-    pub(crate) fn free_group_name(self, sites: &Sites, now: Now, entry: &Entry) -> Option<String> {
+    pub(crate) fn free_group_name(self, sites: &Sites, now: Now, entry: &Entry) -> Option<RoomId> {
         (sites.first_group_number(now, entry)..=Index::MAX)
-            .map(|it| format!("group-{it}"))
+            .map(|it| RoomId::from(format!("group-{it}")))
             .find(|it| self.is_unused(it))
     }
 
@@ -158,7 +158,7 @@ impl Rights<'_> {
 }
 
 /// The sender of a CREATE, and the accounts that it names.
-pub(crate) fn members_of_entry(entry: &Entry) -> BTreeSet<String> {
+pub(crate) fn members_of_entry(entry: &Entry) -> BTreeSet<UserId> {
     let named = if let Change::Create(create) = entry.change() { &*create.members } else { &[] };
     members_of(&entry.sender_id, named)
 }

@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
-use crate::domain::Index;
+use crate::domain::{Index, RoomId, UserId};
 use crate::server::chat_state::Now;
 use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 
@@ -16,9 +16,9 @@ const JOINS_MAX: usize = 1000;
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Join {
     pub(crate) index: Index,
-    pub(crate) room_id: String,
-    pub(crate) user: String,
-    pub(crate) inviter: Option<String>,
+    pub(crate) room_id: RoomId,
+    pub(crate) user: UserId,
+    pub(crate) inviter: Option<UserId>,
     /// Whether snapshots leave the join out, because version 0.6 may have applied its entry at another server.
     #[serde(skip)]
     is_transient: bool,

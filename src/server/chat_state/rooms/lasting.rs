@@ -8,6 +8,7 @@ use std::ops::Bound;
 use super::access::{Access, Writers};
 use super::membership::MemberChange;
 use super::{Rooms, old_lists};
+use crate::domain::RoomId;
 use crate::protocol::Message;
 use crate::protocol::content::Role;
 use crate::protocol::content::membership::RoomChange;
@@ -160,8 +161,8 @@ impl<'a> Rights<'a> {
         self,
         names: (Bound<&str>, Bound<&str>),
         most: usize,
-        are_wanted: impl Fn(&&String) -> bool,
-    ) -> BTreeSet<&'a String> {
+        are_wanted: impl Fn(&&RoomId) -> bool,
+    ) -> BTreeSet<&'a RoomId> {
         let described =
             self.rooms.access.range::<str, _>(names).filter(|(_, it)| !it.about.is_empty());
         let followed = self.marks.followers().range::<str, _>(names).map(|it| it.0);

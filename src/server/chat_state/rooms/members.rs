@@ -10,6 +10,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::{Rooms, old_lists};
+use crate::domain::{RoomId, UserId};
 use crate::server::chat_state::SharedTable;
 
 /// How a member stands to the access rules of its room. Each rank includes those before it.
@@ -34,14 +35,14 @@ pub(crate) struct Member {
 }
 
 /// The members of one room, by user name.
-pub(crate) type Members = BTreeMap<String, Member>;
+pub(crate) type Members = BTreeMap<UserId, Member>;
 
 /// The names of a room's members, in order.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum MemberNames<'a> {
     Records(&'a Members),
     /// One of the [old lists](super::old_lists).
-    Listed(&'a BTreeSet<String>),
+    Listed(&'a BTreeSet<UserId>),
 }
 
 impl<'a> MemberNames<'a> {
@@ -59,11 +60,11 @@ impl<'a> MemberNames<'a> {
         }
     }
 
-    pub(crate) fn iter(self) -> impl Iterator<Item = &'a String> {
+    pub(crate) fn iter(self) -> impl Iterator<Item = &'a UserId> {
         self.after("")
     }
 
-    pub(crate) fn after(self, name: &str) -> Box<dyn Iterator<Item = &'a String> + 'a> {
+    pub(crate) fn after(self, name: &str) -> Box<dyn Iterator<Item = &'a UserId> + 'a> {
         let later = (Excluded(name), Unbounded);
         match self {
             Self::Records(all) => Box::new(all.range::<str, _>(later).map(|it| it.0)),
@@ -71,7 +72,7 @@ impl<'a> MemberNames<'a> {
         }
     }
 
-    pub(crate) fn to_vec(self) -> Vec<String> {
+    pub(crate) fn to_vec(self) -> Vec<UserId> {
         self.iter().cloned().collect()
     }
 }
@@ -93,30 +94,30 @@ impl Rooms {
     pub(crate) fn records(
         &self,
         room_id: &str,
-    ) -> impl Iterator<Item = (&String, Member)> + use<'_> {
+    ) -> impl Iterator<Item = (&UserId, Member)> + use<'_> {
         self.members.get(room_id).into_iter().flat_map(|it| it.iter()).map(|(user, it)| (user, *it))
     }
 
     /// The members of `room_id` with at least this `rank`.
-    pub(crate) fn with_rank(&self, room_id: &str, rank: Rank) -> Vec<String> {
+    pub(crate) fn with_rank(&self, room_id: &str, rank: Rank) -> Vec<UserId> {
         let members = self.records(room_id).filter(|it| it.1.rank >= rank).map(|it| it.0);
         members.chain(old_lists::invited(self, room_id)).cloned().collect()
     }
 
     /// The rooms in which `user` has at least this `rank`.
-    pub(crate) fn rooms_of(&self, user: &str, rank: Rank) -> BTreeSet<String> {
+    pub(crate) fn rooms_of(&self, user: &str, rank: Rank) -> BTreeSet<RoomId> {
         let listed = old_lists::rooms_inviting(self, user);
-        let recorded = self.by_member.get(user).into_iter().flatten().map(ToString::to_string);
+        let recorded = self.by_member.get(user).into_iter().flatten().cloned();
         let has_rank =
-            |room_id: &String| self.member(user, room_id).is_some_and(|member| member.rank >= rank);
+            |room_id: &RoomId| self.member(user, room_id).is_some_and(|member| member.rank >= rank);
         recorded.chain(listed).filter(has_rank).collect()
     }
 
-    pub(crate) fn all_members(&self) -> &SharedTable<Arc<Members>> {
+    pub(crate) fn all_members(&self) -> &SharedTable<RoomId, Arc<Members>> {
         &self.members
     }
 
-    pub(crate) fn restore_members(&mut self, room_id: String, members: Arc<Members>) {
+    pub(crate) fn restore_members(&mut self, room_id: RoomId, members: Arc<Members>) {
         members.keys().for_each(|user| self.index_member(user, &room_id, true));
         self.members.insert(room_id, members);
     }
@@ -152,7 +153,7 @@ impl Rooms {
     }
 
     /// Takes the rooms in which a role has changed since the last call.
-    pub(crate) fn take_changed(&mut self) -> BTreeSet<String> {
+    pub(crate) fn take_changed(&mut self) -> BTreeSet<RoomId> {
         std::mem::take(&mut self.changed)
     }
 }

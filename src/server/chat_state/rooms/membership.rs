@@ -5,8 +5,8 @@
 use super::access_index::Property;
 use super::members::{Member, Rank};
 use super::old_lists;
-use crate::domain::Index;
 use crate::domain::ids::partners;
+use crate::domain::{Index, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::audit::{Act, Record};
 use crate::protocol::content::{Follow, Role};
@@ -130,7 +130,7 @@ impl RoomEditor<'_> {
         {
             return;
         }
-        let is_bot = |user: &&String| !self.people.account(user).is_some_and(Account::has_owner);
+        let is_bot = |user: &&UserId| !self.people.account(user).is_some_and(Account::has_owner);
         if let Some(user) = able().map(|it| it.0).min_by_key(is_bot).cloned() {
             self.trail.note_always(Record::new(Act::LeftWithoutModerator, &user, room_id));
             self.change_unrecorded(&user, room_id, MemberChange::Moderate(true));

@@ -13,7 +13,7 @@ use self::access_index::AccessIndex;
 use self::members::Members;
 use self::removals::Removal;
 use self::rules::Verdicts;
-use crate::domain::Index;
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::{Rule, Topic};
 use crate::server::chat_state::SharedTable;
 
@@ -36,13 +36,13 @@ pub(crate) use super::marks::notes::ALL_ROOMS;
 pub(crate) struct Rooms {
     access: AccessLists,
     /// A snapshot shares them.
-    rules: SharedTable<Arc<RoomRules>>,
+    rules: SharedTable<RoomId, Arc<RoomRules>>,
     /// A snapshot shares them, too.
-    members: SharedTable<Arc<Members>>,
+    members: SharedTable<RoomId, Arc<Members>>,
     /// The rooms in which the last entry has changed a role. No part of the replicated state.
-    changed: BTreeSet<String>,
+    changed: BTreeSet<RoomId>,
     /// An index of `members`: the rooms of each member, sorted.
-    by_member: BTreeMap<String, Vec<Box<str>>>,
+    by_member: BTreeMap<UserId, Vec<RoomId>>,
     /// An index of `access`.
     index: AccessIndex,
     touched: Touched,
@@ -53,11 +53,11 @@ pub(crate) struct Rooms {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Touched {
     /// The rooms whose access list it has changed.
-    pub(crate) rooms: BTreeSet<String>,
+    pub(crate) rooms: BTreeSet<RoomId>,
     /// The users whose membership it has ended.
-    pub(crate) users: BTreeSet<String>,
+    pub(crate) users: BTreeSet<UserId>,
     /// The same, each with the room.
-    pub(crate) memberships: Vec<(String, String)>,
+    pub(crate) memberships: Vec<(UserId, RoomId)>,
 }
 
 /// The topic, the moderators and the rules of a room.
@@ -68,7 +68,7 @@ pub struct RoomRules {
     pub topic: Option<Topic>,
     /// The moderators who are no members, such as guests, like the operators of a channel. Each has the index of the entry that made the user one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) moderators: BTreeMap<String, Index>,
+    pub(crate) moderators: BTreeMap<UserId, Index>,
     /// Whether only moderators may set the topic.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_fixed_topic: bool,
@@ -80,7 +80,7 @@ pub struct RoomRules {
     made: Index,
     /// The users who were removed last. A server that loads a snapshot instead of the entries removes them, too.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) removed: BTreeMap<String, Removal>,
+    pub(crate) removed: BTreeMap<UserId, Removal>,
     #[serde(skip)]
     banned: Verdicts,
 }
@@ -93,7 +93,7 @@ impl Rooms {
         Self { access, index, joins, ..Self::default() }
     }
 
-    pub(super) fn restore_rules(&mut self, room_id: String, rules: Arc<RoomRules>) {
+    pub(super) fn restore_rules(&mut self, room_id: RoomId, rules: Arc<RoomRules>) {
         self.rules.insert(room_id, rules);
     }
 
@@ -123,7 +123,7 @@ impl Rooms {
         former.unwrap_or_default()
     }
 
-    pub(super) fn all_rules(&self) -> &SharedTable<Arc<RoomRules>> {
+    pub(super) fn all_rules(&self) -> &SharedTable<RoomId, Arc<RoomRules>> {
         &self.rules
     }
 
@@ -149,7 +149,7 @@ impl Rooms {
     }
 
     /// The rooms in which somebody has set rules.
-    pub(crate) fn with_rules(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn with_rules(&self) -> impl Iterator<Item = &RoomId> {
         self.rules.iter().map(|(room_id, _)| room_id)
     }
 

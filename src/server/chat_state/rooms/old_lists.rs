@@ -12,18 +12,19 @@ use super::access::{Access, Writers};
 use super::access_index::Property;
 use super::members::{Member, MemberNames, Rank};
 use super::membership::MemberChange;
+use crate::domain::{RoomId, UserId};
 use crate::protocol::Message;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 use crate::server::chat_state::{Denial, Rights, RoomEditor};
 
 /// Empty after the migration.
-pub(super) fn invited<'a>(rooms: &'a Rooms, room_id: &str) -> &'a BTreeSet<String> {
-    static NOBODY: BTreeSet<String> = BTreeSet::new();
+pub(super) fn invited<'a>(rooms: &'a Rooms, room_id: &str) -> &'a BTreeSet<UserId> {
+    static NOBODY: BTreeSet<UserId> = BTreeSet::new();
     rooms.access.get(room_id).map_or(&NOBODY, |access| &access.invited)
 }
 
 /// The rooms to which `user` is invited.
-pub(super) fn rooms_inviting(rooms: &Rooms, user: &str) -> Vec<String> {
+pub(super) fn rooms_inviting(rooms: &Rooms, user: &str) -> Vec<RoomId> {
     let lists = rooms.lists_with(Property::OldList).filter(|(_, list)| list.invited.contains(user));
     lists.map(|(room_id, _)| room_id.clone()).collect()
 }
@@ -84,8 +85,8 @@ pub(crate) fn check_managing(editor: &RoomEditor, entry: &Message, id: &str) -> 
 /// If `user` is a restricted guest, takes the rooms that it may not read off its list.
 pub(crate) fn confine(editor: &mut RoomEditor, user: &str) {
     let is_closed =
-        |it: &&String| editor.people.is_restricted(user) && !editor.rights().is_reader(user, it);
-    let closed: Vec<String> = editor.marks.followed_by(user).filter(is_closed).cloned().collect();
+        |it: &&RoomId| editor.people.is_restricted(user) && !editor.rights().is_reader(user, it);
+    let closed: Vec<RoomId> = editor.marks.followed_by(user).filter(is_closed).cloned().collect();
     closed.iter().for_each(|room_id| editor.marks.unfollow(user, room_id));
 }
 
@@ -121,8 +122,8 @@ pub(crate) fn copy_lists(
 pub(crate) fn ranks(
     rights: Rights,
     room_id: &str,
-    invited: BTreeSet<String>,
-) -> BTreeMap<String, Rank> {
+    invited: BTreeSet<UserId>,
+) -> BTreeMap<UserId, Rank> {
     let is_read_only =
         rights.rooms.access.get(room_id).is_some_and(|it| it.writers == Writers::Invited);
     let rank_of = |user: &str| {

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::membership::MemberChange;
 use super::old_lists;
-use crate::domain::Index;
 use crate::domain::ids::Name;
+use crate::domain::{Index, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::{Kick, Rule};
 use crate::server::chat_state::{Denial, Noted, Rights, RoomEditor};
@@ -23,7 +23,7 @@ pub(crate) struct Removal {
     /// The index of its entry.
     seq: Index,
     /// The moderator.
-    pub by: String,
+    pub by: UserId,
 }
 
 impl RoomEditor<'_> {

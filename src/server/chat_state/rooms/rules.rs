@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use parking_lot::Mutex;
 
 use super::RoomRules;
-use crate::domain::Index;
 use crate::domain::ids::Name;
+use crate::domain::{Index, UserId};
 use crate::protocol::content::{Role, Rule, matches_mask};
 use crate::server::chat_state::{Denial, Rights};
 
@@ -19,7 +19,7 @@ const VERDICTS_MAX: usize = 256;
 /// Which users are banned, as far as that was asked since the rules changed. Each CHAT asks twice, and a room can have hundreds
 /// of masks. This follows from the rules, so it is neither compared nor saved.
 #[derive(Debug, Default)]
-pub(crate) struct Verdicts(Mutex<BTreeMap<String, bool>>);
+pub(crate) struct Verdicts(Mutex<BTreeMap<UserId, bool>>);
 
 impl Verdicts {
     /// The verdict about `user`, which `judge` finds if it is not known.
@@ -111,7 +111,7 @@ impl RoomRules {
 
 impl<'a> Rights<'a> {
     /// The members of `room_id` whom a ban keeps from joining it, if it is a private room.
-    pub(crate) fn banned_readers(self, room_id: &'a str) -> impl Iterator<Item = &'a String> {
+    pub(crate) fn banned_readers(self, room_id: &'a str) -> impl Iterator<Item = &'a UserId> {
         let is_private =
             self.rooms.is_private(room_id) && self.rooms.group_members(room_id).is_none();
         let has_ban =

@@ -16,7 +16,7 @@ use super::dropped::Tail;
 use super::rows::{Body, Row, RowMarks};
 use super::views::{Mirror, Stamps};
 use super::{Sites, Stamp};
-use crate::domain::Index;
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::{Cause, Reaction};
 pub(crate) use crate::protocol::sites::changes::{Identity, Stray};
@@ -42,13 +42,13 @@ pub(super) struct Abandoned {
     /// Whether the last range still has messages.
     has_messages: bool,
     /// The withdrawn messages that people had saved, until they come again.
-    saved: Vec<(Identity, String)>,
+    saved: Vec<(Identity, UserId)>,
     /// The same for the items that people had read in their inboxes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    read: Vec<(Identity, Vec<String>)>,
+    read: Vec<(Identity, Vec<UserId>)>,
 }
 
-pub(super) type Branches = BTreeMap<String, Abandoned>;
+pub(super) type Branches = BTreeMap<RoomId, Abandoned>;
 
 impl Sites {
     /// The index after which the next row of `room_id` with a stamp is sought, instead of `after`.
@@ -59,7 +59,7 @@ impl Sites {
     }
 
     /// The rooms whose messages after an index are to be withdrawn. They take no row until then.
-    pub(crate) fn withdrawing(&self) -> impl Iterator<Item = (&String, Index)> {
+    pub(crate) fn withdrawing(&self) -> impl Iterator<Item = (&RoomId, Index)> {
         let rooms = self.abandoned.iter().filter(|(_, it)| it.has_messages);
         rooms.filter_map(|(room_id, it)| Some((room_id, it.ranges.last()?.0)))
     }

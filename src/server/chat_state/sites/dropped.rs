@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Stamp;
 use super::views::Stamps;
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 pub(crate) use crate::protocol::sites::changes::Tail;
 use crate::server::chat_state::store::{MessageStore, Read, Seek};
 
@@ -18,7 +18,7 @@ const MESSAGES_MAX: usize = 200;
 
 /// For each room: the index of the entry that has dropped it last, and its messages before that entry.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct DroppedCopies(BTreeMap<String, (Index, Tail)>);
+pub(super) struct DroppedCopies(BTreeMap<RoomId, (Index, Tail)>);
 
 impl DroppedCopies {
     pub(super) fn is_empty(&self) -> bool {

@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 
 use super::Stamp;
+use crate::domain::UserId;
 pub(crate) use crate::protocol::sites::directory::{Grants, Reader};
 use crate::server::chat_state::Access;
 use crate::server::chat_state::rooms::Rooms;
@@ -59,7 +60,7 @@ impl Grants {
         rooms: &Rooms,
         room_id: &str,
         last: Stamp,
-    ) -> Vec<String> {
+    ) -> Vec<UserId> {
         let mut users = Vec::new();
         for (reader, _) in self.0.iter().take_while(|(_, stamp)| *stamp > last) {
             match reader {

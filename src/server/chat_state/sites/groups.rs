@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use super::directory::{Class, Directory, Subject, Value};
 use super::views::Publisher;
+use crate::domain::UserId;
 use crate::server::chat_state::People;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
 
@@ -28,7 +29,7 @@ impl People {
                 let members = text
                     .split_whitespace()
                     .filter(|it| !directory.is_removed(&Class::Person.of(it)));
-                self.set_group(group, members.map(String::from).collect());
+                self.set_group(group, members.map(UserId::from).collect());
             }
             None if name == MEETING => self.set_meeting(text.into()),
             None => self.name_team(text.into()),

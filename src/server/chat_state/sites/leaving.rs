@@ -17,6 +17,7 @@ use super::rooms::Rules;
 use super::standing::Standing;
 use super::views::Publisher;
 use super::{Notice, Sites};
+use crate::domain::{RoomId, UserId};
 use crate::server::chat_state::rooms::membership::MemberChange;
 use crate::server::chat_state::{Access, ReplicatedStorage};
 
@@ -39,7 +40,7 @@ impl Sites {
         room_id: &str,
         access: Option<&Access>,
         outlasts_opening: bool,
-    ) -> BTreeMap<String, String> {
+    ) -> BTreeMap<UserId, String> {
         let access = access.filter(|access| access.is_private || outlasts_opening);
         let Some((former, access)) = self.directory.rules(room_id).zip(access) else {
             return BTreeMap::new();
@@ -54,7 +55,7 @@ impl Sites {
         let joined = access.invited.iter().filter(|user| {
             !was_invited(user) && self.is_elsewhere(user) && self.has_joined(user, room_id)
         });
-        let with_site = |user: &String| {
+        let with_site = |user: &UserId| {
             Some((user.clone(), self.directory.home(&Class::Person.of(user))?.clone()))
         };
         kept.extend(joined.filter_map(with_site));
@@ -83,7 +84,7 @@ impl Publisher<'_> {
 
 impl ReplicatedStorage {
     /// Ends the memberships that were kept for `user` in the rooms that the account has `left`.
-    pub(super) fn end_kept_memberships(&mut self, user: &str, left: &BTreeSet<String>) {
+    pub(super) fn end_kept_memberships(&mut self, user: &str, left: &BTreeSet<RoomId>) {
         for room_id in left {
             if self.sites.directory.is_kept(user, room_id) {
                 self.edit_rooms().change_unrecorded(user, room_id, MemberChange::End);

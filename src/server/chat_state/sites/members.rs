@@ -6,6 +6,7 @@
 use super::Sites;
 use super::directory::Class;
 use super::rooms::Rules;
+use crate::domain::UserId;
 use crate::protocol::Message;
 use crate::server::chat_state::rooms::members::{Member, Members, Rank};
 use crate::server::chat_state::rooms::membership::MemberChange;
@@ -47,7 +48,7 @@ impl RoomEditor<'_> {
         let ranks = match &rules.writers {
             None => old_lists::ranks(self.rights(), room_id, invited),
             Some(writers) => {
-                let ranked = |user: String| {
+                let ranked = |user: UserId| {
                     if writers.contains(&user) {
                         (user, Rank::Writer)
                     } else {

@@ -45,7 +45,7 @@ use self::standing::Standing;
 use super::store::{MessageStore, Needs, Read};
 use super::upgrade::RulesVersion;
 use super::{Denial, Effect, Now, ReplicatedStorage};
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 pub(crate) use crate::protocol::sites::changes::{Change, SiteEntry, Stamp};
 use crate::protocol::{Entry, Event, Message, RecordType};
 
@@ -83,7 +83,7 @@ pub(crate) struct Sites {
     standing: Standing,
     epochs: Epochs,
     /// For each room: the stamp up to which its rows were copied, and the index of the last entry that has done so.
-    cursors: BTreeMap<String, (Stamp, Index)>,
+    cursors: BTreeMap<RoomId, (Stamp, Index)>,
     outbox: Outbox,
     intake: Intake,
     /// The sites that the leader does not reach, each with the log time since which that is known.
@@ -137,7 +137,7 @@ pub(crate) enum Notice {
     /// The entry with this number has left the outbox.
     Finished(Stamp, Entry, Effect),
     /// The rights in a room may have changed.
-    Rights(String),
+    Rights(RoomId),
     /// The notice that the answer to a question has changed.
     AskAgain(Event),
 }

@@ -6,8 +6,8 @@ use std::ops::Bound::Unbounded;
 use super::directory::{Class, Subject};
 use super::moves::Tenure;
 use super::views::{Router, Stamps};
-use crate::domain::Index;
 use crate::domain::ids::partners;
+use crate::domain::{Index, RoomId};
 use crate::protocol::content::timer::Timer;
 use crate::protocol::content::{InboxItem, ReadPosition, Reason};
 pub(crate) use crate::protocol::sites::changes::{Mark, Parcel};
@@ -47,10 +47,10 @@ pub(crate) struct Packing {
     /// The account's choices to follow a thread, by the roots that are not found yet. A choice names no room.
     choices: BTreeMap<Index, bool>,
     /// The rooms that may have these roots. The last one is searched next, from the root `sought_from` on.
-    rooms: Vec<String>,
+    rooms: Vec<RoomId>,
     sought_from: Index,
     /// The account's read markers, by room.
-    markers: BTreeMap<String, ReadPosition>,
+    markers: BTreeMap<RoomId, ReadPosition>,
     /// The number of marks that have their stamps.
     packed: usize,
 }
@@ -153,10 +153,10 @@ impl Stamps<'_> {
 
 impl Router<'_> {
     /// The rooms and conversations that the next home of `subject` must have.
-    pub(crate) fn rooms_of(self, subject: &Subject) -> Vec<String> {
+    pub(crate) fn rooms_of(self, subject: &Subject) -> Vec<RoomId> {
         let (state, user) = (self.0, &*subject.name);
         match subject.class {
-            Class::Room => vec![subject.name.clone()],
+            Class::Room => vec![subject.name.as_str().into()],
             Class::Person => {
                 let mut rooms = state.rooms.rooms_of(user, Rank::Joined);
                 rooms.extend(
@@ -166,7 +166,7 @@ impl Router<'_> {
                         .rooms(WhichRooms::Conversations { user, after: 0 })
                         .cloned(),
                 );
-                rooms.extend(state.marks.saved(user).map(|it| it.0.to_string()));
+                rooms.extend(state.marks.saved(user).map(|it| it.0.into()));
                 rooms.extend(state.marks.inbox(user).iter().map(|it| it.room_id.clone()));
                 rooms.retain(|it| partners(it).is_some() || state.rights().is_notified(user, it));
                 rooms.into_iter().collect()
@@ -185,7 +185,7 @@ impl Router<'_> {
             // A person can follow a thread in a public room without being its member.
             let own = self.rooms_of(subject);
             let all = state.messages.history().rooms(WhichRooms::Public((Unbounded, Unbounded)));
-            let is_other = |room_id: &&String| {
+            let is_other = |room_id: &&RoomId| {
                 state.rights().is_notified(user, room_id) && own.binary_search(room_id).is_err()
             };
             rooms.extend(all.filter(is_other).cloned());
@@ -227,7 +227,7 @@ impl Router<'_> {
         let inbox = state.marks.inbox(user).iter().filter(|it| it.reason != Reason::Invitation);
         parcel.marks.extend(inbox.map(|it| (it.room_id.clone(), Mark::Inbox(it.clone()))));
         parcel.marks.extend(
-            state.marks.timers(user).iter().map(|it| (String::new(), Mark::Timer(it.clone()))),
+            state.marks.timers(user).iter().map(|it| (RoomId::default(), Mark::Timer(it.clone()))),
         );
         parcel
     }
@@ -235,7 +235,7 @@ impl Router<'_> {
 
 impl MarkEditor<'_> {
     /// Gives the account `user` the `marks` that it had at its former home.
-    pub(super) fn unpack(&mut self, user: &str, marks: Vec<(String, Mark)>) {
+    pub(super) fn unpack(&mut self, user: &str, marks: Vec<(RoomId, Mark)>) {
         let mut own = self.marks.by_user().get(user).map_or_default(|it| (**it).clone());
         own.inbox.retain(|it| it.reason != Reason::Invitation);
         let mut timers = Vec::new();

@@ -10,6 +10,7 @@ use super::views::Publisher;
 use super::withdrawal::Withdrawal;
 use super::{Notice, Sites};
 use crate::domain::ids::partners;
+use crate::domain::{RoomId, UserId};
 use crate::protocol::content::home::Card;
 pub(crate) use crate::protocol::sites::directory::Person;
 use crate::protocol::{Entry, Message, RecordType};
@@ -79,11 +80,11 @@ impl Publisher<'_> {
                 .filter(|it| merges && self.may_be_public(name, it))
                 .cloned(),
         );
-        let kick = |room_id: &String| {
+        let kick = |room_id: &RoomId| {
             let known = former.and_then(|it| it.kicks.get(room_id).copied());
             Some((room_id.clone(), sites.directory.last_kick(name, room_id).max(known)?))
         };
-        let left = former.iter().flat_map(|person| &person.left).map(String::as_str);
+        let left = former.iter().flat_map(|person| &person.left).map(RoomId::as_str);
         let left = left.chain(left_room).filter(|room_id| sites.directory.is_kept(name, room_id));
         let value = match self.people.account(name) {
             Some(account) => Value::Person(Box::new(Person {
@@ -98,7 +99,7 @@ impl Publisher<'_> {
                 kicks: rooms.iter().filter(|_| merges).filter_map(kick).collect(),
                 subject: account.linked.as_ref().filter(|_| merges).map(|it| it.subject.clone()),
                 rooms,
-                left: left.map(String::from).collect(),
+                left: left.map(RoomId::from).collect(),
             })),
             None if was_there || self.people.is_erasing(name) => {
                 Value::Removed { is_erased: self.people.is_erasing(name) }
@@ -147,7 +148,7 @@ impl PeopleEditor<'_> {
 }
 
 impl Rights<'_> {
-    fn public_rooms_of(self, name: &str) -> BTreeSet<String> {
+    fn public_rooms_of(self, name: &str) -> BTreeSet<RoomId> {
         self.marks
             .followed_by(name)
             .filter(|it| partners(it).is_none() && self.may_read("", it))
@@ -158,7 +159,7 @@ impl Rights<'_> {
 
 impl ReplicatedStorage {
     /// Updates the records of these accounts.
-    pub(in crate::server::chat_state) fn publish_people(&mut self, names: &[String]) {
+    pub(in crate::server::chat_state) fn publish_people(&mut self, names: &[UserId]) {
         if !self.sites.is_empty() {
             names.iter().for_each(|name| self.publisher().publish_person(name));
         }

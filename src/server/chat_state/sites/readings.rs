@@ -8,13 +8,14 @@ use std::collections::{BTreeMap, VecDeque};
 use serde::{Deserialize, Serialize};
 
 use super::Stamp;
+use crate::domain::RoomId;
 
 /// How many readings of a room are remembered. Clocks differ by seconds, so only recent ones matter.
 const READINGS_MAX: usize = 8;
 
 /// For each room: its last stamp at some READs, each with the latest marker that was set there, in milliseconds since 1970.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(super) struct Readings(BTreeMap<String, VecDeque<(Stamp, u64)>>);
+pub(super) struct Readings(BTreeMap<RoomId, VecDeque<(Stamp, u64)>>);
 
 impl Readings {
     pub(super) fn is_empty(&self) -> bool {

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::Stamp;
 use super::views::Stamps;
-use crate::domain::Index;
+use crate::domain::{Index, UserId};
 use crate::protocol::content::controls::Revision;
 use crate::protocol::content::home::{Link, TeamChange};
 use crate::protocol::content::{Deletion, SharedFile, Upload};
@@ -164,7 +164,7 @@ impl Files {
     pub(super) fn reserve_copy(
         &mut self,
         now: Now,
-        user: String,
+        user: UserId,
         source: String,
         FileCopy { shared, hash, .. }: FileCopy,
     ) {

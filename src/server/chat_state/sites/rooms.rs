@@ -9,6 +9,7 @@ use std::sync::Arc;
 use super::directory::{Class, Directory, Record, Value};
 use super::views::Publisher;
 use super::{Notice, Stamp};
+use crate::domain::UserId;
 use crate::domain::ids::partners;
 use crate::protocol::content::{Kick, Rule};
 use crate::protocol::stamped_chat::as_shown;
@@ -43,7 +44,7 @@ impl Rules {
     pub(crate) fn users(&self) -> impl Iterator<Item = &str> {
         self.moderators
             .iter()
-            .map(String::as_str)
+            .map(UserId::as_str)
             .chain(self.modes.iter().filter_map(Rule::user).map(|it| &**it))
     }
 }
@@ -92,7 +93,7 @@ impl Directory {
             return Some(vec![first, last]);
         }
         self.audience(room_id).filter(|audience| audience.arrivals.contains(&self.own))?;
-        Some(self.rules(room_id)?.access.as_ref()?.invited.iter().map(String::as_str).collect())
+        Some(self.rules(room_id)?.access.as_ref()?.invited.iter().map(UserId::as_str).collect())
     }
 
     /// The stamp at which the first copy of `room_id` ends.

@@ -5,10 +5,10 @@ use super::directory::{Class, Subject};
 use super::moves::MOVING;
 use super::standing::Standing;
 use super::views::{Publisher, Router};
-use crate::domain::Index;
 use crate::domain::hash::hash_of;
 use crate::domain::ids::partners;
 use crate::domain::sentence::sentence;
+use crate::domain::{Index, UserId};
 use crate::protocol::content::home::TeamChange;
 use crate::protocol::content::import::ImportItem;
 use crate::protocol::content::membership::RoomChange;
@@ -201,19 +201,19 @@ impl Router<'_> {
     }
 
     /// The account whose logins or marks `entry` may change.
-    pub(super) fn account_of(self, entry: &Entry) -> String {
+    pub(super) fn account_of(self, entry: &Entry) -> UserId {
         use AccountContent as A;
         let change = entry.change();
         if let Change::Login(LoginEntry::SignedOn(signed)) = change {
             let known = self.0.people.name_of_subject(&signed.identity.subject).cloned();
-            known.or(signed.link.as_ref().map(|(name, _)| name.to_string())).unwrap_or_default()
+            known.or(signed.link.as_ref().map(|(name, _)| name.into())).unwrap_or_default()
         } else if let Change::Login(LoginEntry::Exchange { name, .. })
         | Change::Account(AccountEntry {
             change: A::Reset { name, .. } | A::Token { name, .. } | A::Revoke { name, .. },
             ..
         }) = change
         {
-            name.to_string()
+            name.into()
         } else if let Change::Mail(MailEntry::Of(name, _)) = change {
             name.clone()
         } else {

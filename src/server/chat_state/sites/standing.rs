@@ -14,9 +14,9 @@ use std::sync::Arc;
 use super::directory::{Class, Record, Subject, Value};
 use super::views::{Publisher, Router};
 use super::{Notice, Sites, moves};
-use crate::domain::Index;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::ids::partners;
+use crate::domain::{Index, RoomId};
 use crate::protocol::content::audit;
 use crate::protocol::{Cause, Event};
 
@@ -37,7 +37,7 @@ fn first_record((name, site): (String, Site)) -> Arc<Record> {
 }
 
 impl Publisher<'_> {
-    pub(crate) fn found(&mut self, (own, site): (String, Site), mut rooms: Vec<String>) {
+    pub(crate) fn found(&mut self, (own, site): (String, Site), mut rooms: Vec<RoomId>) {
         self.sites.directory.own.clone_from(&own);
         self.publish(Class::Site.of(&own), Value::Site(site));
         let described = self
@@ -63,7 +63,7 @@ impl Publisher<'_> {
     }
 
     /// The same for a cluster that was the first site after its entry `last`, and has used the later indexes for other messages.
-    fn found_again(&mut self, first: (String, Site), rooms: Vec<String>, last: Index) {
+    fn found_again(&mut self, first: (String, Site), rooms: Vec<RoomId>, last: Index) {
         let index = self.now.index.min(last.saturating_add(1));
         self.sites.has_rules_0_5 = true;
         self.sites.begin_epoch(Now { index, ..self.now }, self.now.ms);

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Sites;
 use super::directory::{Class, Directory, Subject, Value};
 use super::views::Router;
+use crate::domain::RoomId;
 pub(crate) use crate::protocol::sites::orders::{Stock, Survey};
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 
@@ -21,7 +22,7 @@ impl Router<'_> {
         let people = subjects.iter().filter(|subject| subject.class == Class::Person);
         let mut private: BTreeSet<_> = people.flat_map(|person| self.rooms_of(person)).collect();
         private.retain(|room_id| directory.holders(&Class::Rows.of(room_id)).is_some());
-        let moves = |room_id: &&String| {
+        let moves = |room_id: &&RoomId| {
             let room = Class::Room.of(room_id);
             let home = directory.home(&room).map(|site| Class::Site.of(site));
             (private.contains(*room_id)
@@ -34,7 +35,7 @@ impl Router<'_> {
             Some((room_id.clone(), (summary.messages, summary.forgotten > 0)))
         });
         let rooms: BTreeMap<_, _> = counted.collect();
-        Stock { next: rooms.keys().nth(STOCK_ROOMS_MAX - 1).cloned(), rooms }
+        Stock { next: rooms.keys().nth(STOCK_ROOMS_MAX - 1).map(String::from), rooms }
     }
 }
 

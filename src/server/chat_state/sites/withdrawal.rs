@@ -15,6 +15,7 @@ use super::outbox::session_of;
 use super::standing::{Site, Standing};
 use super::views::Publisher;
 use super::{Sites, Stamp};
+use crate::domain::UserId;
 use crate::protocol::content::{AccessChange, AccountContent, ModeChange, Role, Rule};
 use crate::protocol::{Change, Entry, Message, RecordType};
 use crate::server::chat_state::files::RESERVED_MS;
@@ -28,7 +29,7 @@ use crate::server::planted::ChatFault;
 const PUBLISHED_MAX: usize = 200;
 
 pub(super) enum Withdrawal {
-    Member(String, MemberChange),
+    Member(UserId, MemberChange),
     Mode(ModeChange),
     Close {
         is_private: bool,

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::rights::append;
 use super::*;
+use crate::domain::RoomId;
 use crate::server::chat_state::rooms::members::Rank;
 
 const USERS: [&str; 5] = ["ann", "bob", "cy", "dee", "eve"];
@@ -81,7 +82,7 @@ fn the_migration_gives_nobody_a_right_and_takes_none_from_a_member() {
         let mut new = reloaded(&old);
         append(&mut new, (RecordType::Migrate, "", ""), json!({}));
         let new = reloaded(&new);
-        for room in old.rooms.access().keys().map(String::as_str).chain(ROOMS) {
+        for room in old.rooms.access().keys().map(RoomId::as_str).chain(ROOMS) {
             for user in USERS.into_iter().chain(["stranger"]) {
                 let [had, has] = [&old, &new].map(|it| rights_of(it, user, room));
                 let [was_in, is_in] =

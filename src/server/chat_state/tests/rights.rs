@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::*;
+use crate::domain::RoomId;
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
 
 const USERS: [&str; 4] = ["ann", "bob", "cy", "dee"];
@@ -80,7 +81,7 @@ fn an_upgrade_gives_nobody_a_right_and_takes_none() {
         let mut new = ReplicatedStorage::from_snapshot(snapshot.as_bytes()).unwrap();
         append(&mut new, (RecordType::Upgrade, "", ""), json!({}));
         assert!(new.now.has_rules(V0_4));
-        for room in old.rooms.access().keys().map(String::as_str).chain(ROOMS) {
+        for room in old.rooms.access().keys().map(RoomId::as_str).chain(ROOMS) {
             assert_eq!(
                 old.rights().members(room).to_vec(),
                 new.rights().members(room).to_vec(),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use crate::domain::RoomId;
 use crate::protocol::Refusal;
 use crate::server::core::limits::Writer;
 use crate::server::core::{Core, Handled};
@@ -75,7 +76,7 @@ impl Core {
 pub(super) struct RoomsMade {
     /// For each room its makers, the user and the address, and whether it did not exist at the last look. Some rooms never
     /// got a host.
-    makers: BTreeMap<String, (Vec<Writer>, bool)>,
+    makers: BTreeMap<RoomId, (Vec<Writer>, bool)>,
     /// When the next look is.
     look_at: Option<Instant>,
     /// The number of rooms that each maker created.

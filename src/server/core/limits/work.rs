@@ -25,9 +25,10 @@
 //! refused, long or have line breaks.
 
 use std::net::IpAddr;
-use std::sync::Arc;
+
 use std::time::Duration;
 
+use crate::domain::UserId;
 use crate::network::ConnId;
 use crate::network::fairness::{Bucket, Buckets, Drain, remote_source};
 use crate::protocol::{Body, Chat, Refusal};
@@ -127,7 +128,7 @@ enum Payer {
     /// Connections from one address that have not introduced themselves.
     Strangers(Option<IpAddr>),
     /// The sessions of a user who has logged in.
-    User(Arc<str>),
+    User(UserId),
     /// Clients from one address, for their messages. It pauses none of them: see [`CROWDED_FACTOR`].
     Senders(IpAddr),
     /// Clients from one address that disconnected: the greatest debt among them.

@@ -18,6 +18,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 
+use crate::domain::UserId;
 use crate::domain::sentence::text;
 use crate::network::ConnId;
 use crate::network::fairness::{Bucket, Buckets, Drain, remote_source};
@@ -53,7 +54,7 @@ fn drain(now: Instant) -> Drain {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Writer {
     /// The name of an account.
-    Account(Arc<str>),
+    Account(UserId),
     /// The session of a guest.
     Guest(Arc<str>),
     Address(IpAddr),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use crate::domain::{Incarnation, NodeId};
+use crate::domain::{Incarnation, NodeId, RoomId, UserId};
 use crate::protocol::content::{self, Profile, SessionPresence, UserStatus};
 
 /// A user's session on any server.
@@ -12,7 +12,7 @@ pub struct SessionInfo {
     /// The id of the session, which the index of rooms shares.
     pub(super) id: Arc<str>,
     /// The user's name.
-    pub user: String,
+    pub user: UserId,
     /// The server that it is, or was last, connected to.
     pub node: NodeId,
     /// The incarnation of that server, in designs with a log.
@@ -25,7 +25,7 @@ pub struct SessionInfo {
     pub logged_in: bool,
     /// The rooms that the session is in, sorted. A `Vec`, here and in the index of names, because a set with one entry
     /// takes 280 bytes.
-    pub rooms: Vec<String>,
+    pub rooms: Vec<RoomId>,
     /// When its connection was lost, if it is away.
     pub away_since: Option<Instant>,
     /// How the user wants to be shown.

@@ -62,10 +62,9 @@ pub(super) fn request(
     let name = name.trim().trim_start_matches(['@', '#']).to_ascii_lowercase();
     let wanted = |it: &Record| {
         name.is_empty()
-            || [&it.by, &it.user, &it.room].contains(&&name)
-            || rooms.contains(&it.room)
-            || users.contains(&it.by)
-            || users.contains(&it.user)
+            || [&*it.by, &it.user, &it.room].contains(&&*name)
+            || rooms.iter().any(|room| *room == it.room)
+            || users.iter().any(|user| *user == it.by || *user == it.user)
     };
     let trail = &engine.storage.trail;
     let records = trail.records(before.unwrap_or(Index::MAX), PAGE_RECORDS, wanted);

@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use super::{Core, Handled, Incoming, LogEngine, Step};
-use crate::domain::NodeId;
 use crate::domain::sentence::{Sentence, text};
+use crate::domain::{NodeId, UserId};
 use crate::network::ConnId;
 use crate::protocol::content::bots::{CommandStep, Invocation, Trigger};
 use crate::protocol::content::controls::Control;
@@ -37,7 +37,7 @@ pub(crate) struct WaitingCommands {
 struct Waiter {
     conn: ConnId,
     message_id: String,
-    bot: String,
+    bot: UserId,
     deadline: Instant,
 }
 
@@ -152,7 +152,7 @@ impl Relay<'_, '_> {
     }
 
     /// The account at another site that `content` must reach. A slash command stays within its site.
-    pub(crate) fn far_receiver(&self, content: &CommandStep) -> Option<String> {
+    pub(crate) fn far_receiver(&self, content: &CommandStep) -> Option<UserId> {
         let (CommandStep::Invoked { id, .. }
         | CommandStep::Reply { id, .. }
         | CommandStep::Unheard { id }) = content

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN};
-use crate::domain::Index;
 use crate::domain::checked::message_id_fault;
-use crate::domain::ids::partners;
+use crate::domain::{Index, RoomId};
 use crate::network::ConnId;
 use crate::protocol::Refusal;
 use crate::protocol::checks::{check_id, check_name};
@@ -18,7 +17,7 @@ use crate::server::core::{Incoming, not_ready};
 pub(super) const HANDLER: Handler = Handler { tell, ..PLAIN };
 
 /// The searches for a message without an index that wait for a block: the room, the request, and the index that is reached.
-pub(crate) type Lookups = BTreeMap<ConnId, (String, Deletion, Index)>;
+pub(crate) type Lookups = BTreeMap<ConnId, (RoomId, Deletion, Index)>;
 
 pub(super) fn request(
     engine: &mut LogEngine,
@@ -28,7 +27,7 @@ pub(super) fn request(
 ) -> Handled {
     let msg = request.msg;
     check_id(msg)?;
-    if partners(&msg.room_id).is_none() {
+    if msg.room_id.partners().is_none() {
         check_name("room name", &msg.room_id)?;
     }
     engine.must_be_in(core, request)?;
@@ -69,7 +68,7 @@ impl LogEngine {
             return found.map(|()| deletion.index).map_err(|_| self.blocks.wait(request));
         }
         let is_same =
-            |known: &(String, Deletion, Index)| known.0 == msg.room_id && known.1 == *deletion;
+            |known: &(RoomId, Deletion, Index)| known.0 == msg.room_id && known.1 == *deletion;
         let mut before =
             self.lookups.remove(&conn).filter(is_same).map_or(Index::MAX, |known| known.2);
         match self.storage.messages.find_target(

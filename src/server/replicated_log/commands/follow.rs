@@ -3,7 +3,6 @@
 //! DELIVERED is the read marker of a bot. It covers all rooms, and no client is told.
 
 use super::{Core, Handled, LogEngine, must_have_account};
-use crate::domain::ids::partners;
 use crate::protocol::checks::{check_id, check_name};
 use crate::protocol::content::bots::Delivered;
 use crate::protocol::content::{Follow, ReadThread};
@@ -60,7 +59,7 @@ pub(super) fn read_thread(
 /// Refuses `request` unless it has an id and a room or a conversation, and comes from an account.
 pub(super) fn must_name_own_room(storage: &ReplicatedStorage, request: Incoming) -> Handled {
     check_id(request.msg)?;
-    if partners(&request.msg.room_id).is_none() {
+    if request.msg.room_id.partners().is_none() {
         check_name("room name", &request.msg.room_id)?;
     }
     must_have_account(storage, request)

@@ -227,8 +227,7 @@ fn survey_page(engine: &LogEngine, core: &Core, access: bool, after: Option<Fact
     let storage = &engine.storage;
     let entered = core.presence.rooms_in((Unbounded, Unbounded)).chain(&core.config.rooms);
     let empty = entered.filter(|name| storage.rights().is_unused(name));
-    let facts =
-        Overview(storage).import_facts().chain(empty.map(|it| Fact::Room(it.clone(), true)));
+    let facts = Overview(storage).import_facts().chain(empty.map(|it| Fact::Room(it.into(), true)));
     let facts = facts.chain(access.then(|| Overview(storage).access_facts()).into_iter().flatten());
     let later: BTreeSet<Fact> = facts.filter(|fact| Some(fact) > after.as_ref()).collect();
     let end = if later.is_empty() { Overview(storage).end_of_survey() } else { Survey::default() };

@@ -41,7 +41,7 @@ pub(super) fn request(
     let Incoming { conn, session, msg, step, .. } = request;
     check_id(msg)?;
     let waits = not_ready("the new name is not committed yet");
-    let key = (session.to_string(), NO_ROOM.to_string());
+    let key = (session.to_string(), NO_ROOM.into());
     if let Some(own) = engine.own_entries.get(&key) {
         let applied = own.ok_or(waits)?;
         engine.own_entries.remove(&key);

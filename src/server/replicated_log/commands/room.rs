@@ -2,6 +2,7 @@
 
 use super::person::one_line;
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, invite, must_have_account};
+use crate::domain::RoomId;
 use crate::domain::input::name::readable;
 use crate::domain::sentence::text;
 use crate::protocol::checks::{check_id, check_name};
@@ -84,14 +85,14 @@ fn checked_change(asked: RoomChange, is_new: bool) -> Result<RoomChange, Refusal
 }
 
 /// A name that resembles `title`, with a number if a room of that name `exists`.
-fn free_name(title: &str, exists: impl Fn(&str) -> bool) -> String {
+fn free_name(title: &str, exists: impl Fn(&str) -> bool) -> RoomId {
     let stem = String::from(readable(&[title]));
     let (mut name, mut number) = (stem.clone(), 1);
     while exists(&name) {
         number += 1;
         name = format!("{stem:.24}-{number}");
     }
-    name
+    name.into()
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {

@@ -3,6 +3,7 @@
 //! Promise: a refusal does not reveal whether an address is known. An unknown address costs the same hash as a wrong password, and the
 //! pauses after wrong guesses count for the address, not for its account.
 
+use crate::domain::UserId;
 use crate::domain::email::Email;
 use crate::protocol::{Message, Request};
 use crate::server::chat_state::{Account, Tag};
@@ -20,7 +21,7 @@ pub(crate) fn user_of(
     engine: &mut LogEngine,
     request: Incoming,
     address: &Email,
-) -> Handled<String> {
+) -> Handled<UserId> {
     if !engine.logins.by_conn.contains_key(&request.conn) {
         engine.must_be_current(&request.conn.to_string(), request.msg)?;
     }

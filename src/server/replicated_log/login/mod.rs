@@ -34,7 +34,7 @@ use self::queue::{Guesses, LoginQueue};
 use self::registrations::{check_applied_login, registers};
 use self::validity::{TIME_IN_DOUBT, only_seems_expired};
 use super::LogEngine;
-use crate::domain::Token;
+use crate::domain::{Token, UserId};
 use crate::network::ConnId;
 use crate::network::fairness::source_of;
 use crate::protocol::content::{ClientJoin, LoginStatus, Position, Profile};
@@ -187,12 +187,12 @@ impl Logins {
         // Where guests are refused, clients must not find out which names have an account.
         let has_queue =
             verifier.is_some() || !core.takes_guests() || by_address::names_address(msg);
-        let account = if has_queue { name.clone() } else { String::new() };
+        let account = if has_queue { name.clone() } else { UserId::default() };
         let job = HashJob {
             conn,
             attempt,
             source,
-            name: name.clone(),
+            name: name.to_string(),
             password: password.into(),
             new_password: new_password.map(Into::into),
             verifier,

@@ -109,7 +109,7 @@ pub(crate) fn check_applied_login(
     let is_known = storage.is_logged_in(session, &name);
     if !is_known && (storage.account(&name).is_some() || !core.takes_guests()) {
         // The account is newer than the entry, or the login no longer counts.
-        return Err(why_ended(storage, core, session, name));
+        return Err(why_ended(storage, core, session, name.into()));
     }
     if !storage.has_name(session, &name) || !storage.may_stay(session, &name) {
         // A later entry has renamed the session, has given its name to another guest, or has removed its account.

@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 
 use super::{LogEngine, Logins};
-use crate::domain::TokenId;
+use crate::domain::{RoomId, TokenId, UserId};
 use crate::protocol::Refusal;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::core::Core;
@@ -130,7 +130,7 @@ impl LogEngine {
                 || has_outlived_token(&self.storage, &session, step)
             {
                 log::info!("the login of {name} no longer counts: its session ends");
-                let error = why_ended(&self.storage, core, &session, name);
+                let error = why_ended(&self.storage, core, &session, name.into());
                 // Its name is free at once, and its memberships end.
                 core.session_left(&session, step);
                 core.refuse(conn, "", &error, step);
@@ -147,7 +147,7 @@ pub(super) fn why_ended(
     storage: &ReplicatedStorage,
     core: &Core,
     session: &str,
-    name: String,
+    name: UserId,
 ) -> Refusal {
     let had_login = core.presence.get(session).is_some_and(|info| info.logged_in);
     if had_login && storage.session(session).is_none() {
@@ -176,7 +176,7 @@ fn is_in_closed_room(
     session: &str,
 ) -> bool {
     let info = core.presence.get(session);
-    let rooms = info.map_or(&[] as &[String], |info| info.rooms.as_slice());
+    let rooms = info.map_or(&[] as &[RoomId], |info| info.rooms.as_slice());
     rooms.iter().any(|room_id| {
         let is_told = core.is_member_here(session, room_id) || feeds.is_replaying(session, room_id);
         is_told && !storage.may_read(session, room_id) && !ChatFault::OpenLive.is_planted()

@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 
 use super::history::{PAGE_BYTES, UNPACK_WORK};
 use super::{Core, Handled, Incoming, LogEngine};
-use crate::domain::ids::{partner, partners};
+use crate::domain::RoomId;
+use crate::domain::ids::partner;
 use crate::protocol::Event;
 use crate::protocol::content::{
     InboxItem, InboxPage, InboxRequest, Reason, RoomList, StatusRequest,
@@ -39,7 +40,7 @@ pub(crate) fn rooms(
     must_have_account(&engine.storage, request)?;
     let (storage, after) = (&engine.storage, asked.after.unwrap_or_default());
     let unread: Vec<&InboxItem> = engine.inbox(core, request).filter(|it| !it.is_read).collect();
-    let names: BTreeSet<&String> = if msg.room_id.is_empty() {
+    let names: BTreeSet<&RoomId> = if msg.room_id.is_empty() {
         Overview(storage)
             .listed_rooms(session)
             .chain(unread.iter().map(|item| &item.room_id))
@@ -51,7 +52,8 @@ pub(crate) fn rooms(
     } else {
         return Err(Denial::NO_READER.of(msg));
     };
-    let (names, has_more) = first_page(names.into_iter().filter(|it| **it > after), PAGE_ROOMS);
+    let (names, has_more) =
+        first_page(names.into_iter().filter(|it| it.as_str() > after.as_str()), PAGE_ROOMS);
     // A vector first, so that all missing blocks are read at once.
     let rooms: Vec<_> =
         names.iter().map(|it| Overview(storage).listed_room(session, it, &unread)).collect();
@@ -61,14 +63,17 @@ pub(crate) fn rooms(
     };
     if let [room] = &mut rooms[..]
         && !msg.room_id.is_empty()
-        && partners(&msg.room_id).is_none()
+        && msg.room_id.partners().is_none()
     {
         room.invited = storage.rooms.with_rank(&msg.room_id, Rank::Invited);
         room.writing = storage.rooms.with_rank(&msg.room_id, Rank::Writer);
     }
     core.charge(conn, (1 + rooms.len() as u64) * COUNT_WORK, step);
-    request
-        .send(request.answer(core, Event::Rooms(RoomList { rooms, next })).in_room(&msg.room_id));
+    request.send(
+        request
+            .answer(core, Event::Rooms(RoomList { rooms, next: next.map(String::from) }))
+            .in_room(&msg.room_id),
+    );
     Ok(())
 }
 

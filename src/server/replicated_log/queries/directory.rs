@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
 
 use super::{Core, Engine, Handled, Incoming, LogEngine, Reader};
+use crate::domain::RoomId;
 use crate::domain::spelling::{folded, spellings};
 use crate::protocol::Event;
 use crate::protocol::content::RoomList;
@@ -35,7 +36,7 @@ pub(crate) fn request(
     let next = rooms.last().filter(|_| has_more).map(|room| room.room_id.clone());
     let looked_at = if query.is_empty() { rooms.len() } else { core.managed_rooms.len() };
     core.charge_told(conn, looked_at, step);
-    request.reply(core, Event::Directory(RoomList { rooms, next }));
+    request.reply(core, Event::Directory(RoomList { rooms, next: next.map(String::from) }));
     Ok(())
 }
 
@@ -55,8 +56,8 @@ pub(crate) fn first_rooms(
     after: &str,
     most: usize,
     are_wanted: impl Fn(&str) -> bool,
-) -> BTreeSet<String> {
-    let (names, is_wanted) = ((Excluded(after), Unbounded), |name: &&String| are_wanted(name));
+) -> BTreeSet<RoomId> {
+    let (names, is_wanted) = ((Excluded(after), Unbounded), |name: &&RoomId| are_wanted(name));
     // The first names overall are among the first of each source.
     let entered = core.presence.rooms_in(names).filter(is_wanted).take(most);
     let stored = engine.storage.rooms_in(names).filter(is_wanted).take(most);

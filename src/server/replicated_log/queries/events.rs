@@ -12,8 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::history::UNPACK_WORK;
 use super::{Core, Handled, Incoming, LogEngine, not_ready};
-use crate::domain::Index;
 use crate::domain::ids::partners;
+use crate::domain::{Index, RoomId, UserId};
 use crate::network::ConnId;
 use crate::protocol::content::bots::{
     Deliverer, DeliveryStatus, EventPage, EventsRequest, Located, Moment,
@@ -90,7 +90,7 @@ fn page_of(
     let own: BTreeMap<_, _> = state.own_rooms(user).filter(|_| asked.rooms.is_none()).collect();
     let invitations = state.invitations(user);
     let since = |room_id| invitations.get(room_id).map_or(after, |invited| after.max(*invited));
-    let mut rooms: Vec<(&String, Index)> = own.keys().map(|id| (*id, since(id))).collect();
+    let mut rooms: Vec<(&RoomId, Index)> = own.keys().map(|id| (*id, since(id))).collect();
     let listed = asked.rooms.iter().flatten().filter(|(id, _)| partners(id).is_none());
     rooms.extend(listed.map(|(room_id, after)| (room_id, *after)));
     let (private_after, conversations) = storage.rights().readable_conversations(session, after);
@@ -120,7 +120,7 @@ fn delivery_of(
 
 /// The connections that have read all events of their account's rooms, with that account.
 #[derive(Debug, Default)]
-pub(crate) struct EventReaders(BTreeMap<ConnId, String>);
+pub(crate) struct EventReaders(BTreeMap<ConnId, UserId>);
 
 impl EventReaders {
     pub(crate) fn forget(&mut self, conn: ConnId) {
@@ -133,7 +133,7 @@ impl EventReaders {
         &mut self,
         storage: &ReplicatedStorage,
         before: Index,
-        changed: &BTreeSet<String>,
+        changed: &BTreeSet<UserId>,
     ) -> Vec<ConnId> {
         if self.0.is_empty() || storage.applied() == before {
             return Vec::new();
@@ -144,7 +144,7 @@ impl EventReaders {
         if followers.is_empty() && changed.is_empty() {
             return Vec::new();
         }
-        let is_due = |user: &String| followers.iter().any(|users| users.contains(user));
+        let is_due = |user: &UserId| followers.iter().any(|users| users.contains(user));
         let due = self.0.extract_if(.., |_, user| changed.contains(user) || is_due(user));
         due.map(|(conn, _)| conn).collect()
     }

@@ -8,7 +8,7 @@ use std::mem;
 use super::private::{PRIVATE, replay_of, rooms_to_replay};
 use super::replay::{Entries, OrderedReplay};
 use super::{Core, LogEngine};
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 use crate::protocol::{Event, Message, OptIn};
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::{Effect, ReplicatedStorage};
@@ -65,7 +65,7 @@ impl Feeds {
 
     /// Keeps `answer` until the replay of its room has ended. Returns the key of that.
     pub(crate) fn hold(&mut self, answer: Answer) -> ReplayKey {
-        let key = (answer.session().to_string(), replay_of(&answer.entry.room_id).to_string());
+        let key = (answer.session().to_string(), replay_of(&answer.entry.room_id).into());
         self.answers.entry(key.clone()).or_default().push(answer);
         key
     }
@@ -75,7 +75,7 @@ impl Feeds {
         if self.answers.is_empty() {
             return 0;
         }
-        let from_session = self.answers.range((session.to_string(), String::new())..);
+        let from_session = self.answers.range((session.to_string(), RoomId::default())..);
         from_session.take_while(|((its, _), _)| its == session).map(|(_, held)| held.len()).sum()
     }
 

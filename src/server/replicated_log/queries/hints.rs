@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use super::{Core, Handled, Incoming, LogEngine};
+use crate::domain::UserId;
 use crate::network::ConnId;
 use crate::protocol::content::home::Card;
 use crate::protocol::content::membership::{Hints, Watched};
@@ -32,25 +33,25 @@ type Hint = (Option<String>, Option<Arc<Card>>);
 #[derive(Debug, Default)]
 pub(crate) struct Watching {
     /// For each watched user: the hint that its watchers have, and their connections, sorted.
-    by_name: BTreeMap<Arc<str>, (Hint, Vec<ConnId>)>,
+    by_name: BTreeMap<UserId, (Hint, Vec<ConnId>)>,
     by_conn: BTreeMap<ConnId, Watcher>,
     /// The name and the watcher with which the next turn begins.
-    next: (Arc<str>, u64),
+    next: (UserId, u64),
 }
 
 /// A connection that watches people.
 #[derive(Debug, Default)]
 struct Watcher {
-    user: String,
+    user: UserId,
     /// Shared with `by_name`.
-    names: Vec<Arc<str>>,
+    names: Vec<UserId>,
     /// Those of them that it may not know, and so takes for offline.
-    hidden: BTreeSet<Arc<str>>,
+    hidden: BTreeSet<UserId>,
 }
 
 impl Watcher {
     /// Asks again whom it may know. Returns the names for which that has changed.
-    fn check(&mut self, storage: &ReplicatedStorage) -> Vec<Arc<str>> {
+    fn check(&mut self, storage: &ReplicatedStorage) -> Vec<UserId> {
         let mut hidden = BTreeSet::new();
         if storage.people.is_restricted(&self.user) && !ChatFault::OpenPresence.is_planted() {
             hidden.extend(
@@ -86,9 +87,9 @@ impl Watching {
     }
 
     /// Adds `conn` to the watchers of `name`, and returns the shared copy of the name. A first watcher needs its `hint`.
-    fn watch(&mut self, conn: ConnId, name: &str, hint: impl FnOnce() -> Hint) -> Arc<str> {
+    fn watch(&mut self, conn: ConnId, name: &str, hint: impl FnOnce() -> Hint) -> UserId {
         let entry = self.by_name.entry(name.into());
-        let name = Arc::clone(entry.key());
+        let name = entry.key().clone();
         let (_, conns) = entry.or_insert_with(|| (hint(), Vec::new()));
         if let Err(place) = conns.binary_search(&conn) {
             conns.insert(place, conn);
@@ -98,7 +99,7 @@ impl Watching {
 
     /// Tells each connection what has changed since the last call.
     pub(crate) fn tell_changes(&mut self, storage: &ReplicatedStorage, core: &Core, step: &Step) {
-        let mut news: BTreeMap<ConnId, BTreeSet<Arc<str>>> = BTreeMap::new();
+        let mut news: BTreeMap<ConnId, BTreeSet<UserId>> = BTreeMap::new();
         let (next_name, next_watcher) = std::mem::take(&mut self.next);
         let mut watchers = self.by_conn.range(ConnId(next_watcher)..).map(|(conn, _)| *conn);
         news.extend(watchers.by_ref().take(LOOKED_MAX).map(|conn| (conn, BTreeSet::new())));
@@ -150,7 +151,7 @@ pub(crate) fn request(
     // Made-up names would cost time each second.
     let exists = |name: &str| storage.account(name).is_some() || core.presence.is_online(name);
     let (names, offline): (Vec<_>, _) = names.into_iter().partition(|it| exists(it));
-    let watch = |name: &String| watching.watch(conn, name, || hint_of(storage, core, name, step));
+    let watch = |name: &UserId| watching.watch(conn, name, || hint_of(storage, core, name, step));
     let names = names.iter().map(watch).collect();
     let mut watcher = Watcher { user: user.into(), names, hidden: BTreeSet::new() };
     watcher.check(storage);

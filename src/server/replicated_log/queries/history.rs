@@ -2,7 +2,7 @@
 
 use super::{Core, Handled, Incoming, LogEngine};
 use crate::domain::Index;
-use crate::domain::ids::{Name, partners};
+use crate::domain::ids::Name;
 use crate::protocol::content::{HistoryPage, HistoryRequest};
 use crate::protocol::stamped_chat::as_shown;
 use crate::protocol::{Event, Refusal};
@@ -49,7 +49,7 @@ pub(crate) fn request(
     let (mut page, mut bytes, mut indexes) = (HistoryPage::default(), 0, Vec::new());
     let (before, mut read) = (asked.before.unwrap_or(Index::MAX), 0);
     // Not what an earlier owner of the name has said.
-    let since = match partners(&msg.room_id) {
+    let since = match msg.room_id.partners() {
         Some(_) => engine.storage.reads_since(session).unwrap_or(Index::MAX),
         None => 0,
     };

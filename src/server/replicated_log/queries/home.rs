@@ -56,7 +56,7 @@ pub(crate) fn request(
         home.link_previews = offers_previews.then(|| storage.people.has_link_previews());
         home.commands.clone_from(storage.people.commands());
         home.commands.retain(|_, command| storage.rights().may_know_user(user, &command.bot));
-        core.charge_bytes(conn, home.groups.values().flatten().map(String::len).sum(), step);
+        core.charge_bytes(conn, home.groups.values().flatten().map(|user| user.len()).sum(), step);
         home.is_new = storage.marks.user_notes(user).is_none_or(|it| it.read.is_empty());
         home.saved = storage.marks.saved(user).map(|(_, index)| index).collect();
         if account.role == Role::Admin {

@@ -5,9 +5,9 @@
 //! client, and one that knows very many names, is told about everybody.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use super::{Core, Incoming};
+use crate::domain::UserId;
 use crate::domain::ids::Name;
 use crate::network::ConnId;
 use crate::protocol::content::Role;
@@ -25,9 +25,9 @@ const NAMED_MAX: usize = 200;
 #[derive(Debug, Default)]
 pub(crate) struct KnownPeople {
     /// The connections are sorted.
-    by_name: BTreeMap<Arc<str>, Vec<ConnId>>,
+    by_name: BTreeMap<UserId, Vec<ConnId>>,
     /// The names are shared with `by_name`.
-    by_conn: BTreeMap<ConnId, Vec<Arc<str>>>,
+    by_conn: BTreeMap<ConnId, Vec<UserId>>,
     of_everybody: BTreeSet<ConnId>,
 }
 
@@ -37,7 +37,7 @@ impl KnownPeople {
         &mut self,
         (storage, core): (&ReplicatedStorage, &Core),
         Incoming { conn, session, user, .. }: Incoming,
-        names: impl Iterator<Item = &'a String>,
+        names: impl Iterator<Item = &'a UserId>,
     ) {
         if !core.is_receiver(conn, |receiver| receiver.wants_changed_people) {
             return;
@@ -54,7 +54,7 @@ impl KnownPeople {
                 break;
             }
             let entry = self.by_name.entry(name.as_str().into());
-            let name = Arc::clone(entry.key());
+            let name = entry.key().clone();
             let conns = entry.or_default();
             if let Err(at) = conns.binary_search(&conn) {
                 conns.insert(at, conn);
@@ -79,7 +79,7 @@ impl KnownPeople {
 
     /// Sends the notices for the last entry. A client that may not learn one of the names gets a notice without any.
     pub(crate) fn tell_changes(&self, storage: &ReplicatedStorage, core: &Core, step: &Step) {
-        let mut news: BTreeMap<ConnId, BTreeMap<&String, bool>> = BTreeMap::new();
+        let mut news: BTreeMap<ConnId, BTreeMap<&UserId, bool>> = BTreeMap::new();
         let user_of = |conn: &ConnId| {
             core.conns.get(conn).and_then(|conn| conn.login.as_deref()).unwrap_or_default()
         };

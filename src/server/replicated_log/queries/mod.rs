@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::LogEngine;
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 use crate::protocol::content::{RoomStatus, UserStatus, UsersRequest};
 use crate::protocol::{Message, Refusal, Wait};
 use crate::server::chat_state::ReplicatedStorage;
@@ -34,7 +34,7 @@ pub(super) mod thread;
 #[derive(Debug, Default)]
 pub(super) struct Reads {
     /// By reader and room: the request's token, and its answer.
-    waiting: BTreeMap<(String, String), (u64, Option<Index>)>,
+    waiting: BTreeMap<(String, RoomId), (u64, Option<Index>)>,
     last_token: u64,
 }
 

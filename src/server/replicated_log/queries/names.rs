@@ -1,6 +1,7 @@
 //! RESOLVE: what names mean to a client or an operator. A room or a person of which the client may not know is not found.
 
 use super::{Core, Engine, Handled, Incoming, LogEngine, Reader};
+
 use crate::domain::ids::{Name, partners};
 use crate::domain::input::name::ID_MARK;
 use crate::domain::sentence::text;
@@ -111,16 +112,21 @@ pub(crate) fn meaning(
                     && storage.may_read(session, id))
     };
     let knows_user = |other: &str| storage.rights().may_know_user(user, other);
-    let (mut ids, shown) = match of {
-        Sought::Room => (storage.rooms.named(name, prefer, is_known), ""),
-        Sought::Person => (storage.people.named(name, knows_user), ""),
+    let (mut ids, shown): (Vec<String>, _) = match of {
+        Sought::Room => (
+            storage.rooms.named(name, prefer, is_known).into_iter().map(String::from).collect(),
+            "",
+        ),
+        Sought::Person => {
+            (storage.people.named(name, knows_user).into_iter().map(String::from).collect(), "")
+        }
         Sought::Mention if let Some(group) = group_at(engine, user, name) => {
             return Meaning { chars: group.len() as u64, ids: vec![group], ..Meaning::default() };
         }
         Sought::Mention => {
             let found = storage.people.known_at(name, knows_user);
             let (shown, users) = found.unwrap_or_default();
-            (users.into_iter().cloned().collect(), shown)
+            (users.into_iter().map(String::from).collect(), shown)
         }
     };
     ids.truncate(FOUND_MAX);
@@ -140,7 +146,11 @@ pub(crate) fn meaning(
 pub(crate) fn called(engine: &LogEngine, user: &str, word: &str) -> Vec<String> {
     let is_known = |other: &str| engine.storage.rights().may_know_user(user, other);
     let known = engine.storage.people.shown().with_word(word, is_known).into_iter();
-    known.take(FOUND_MAX).cloned().chain(Name::is_valid(word).then(|| word.into())).collect()
+    known
+        .take(FOUND_MAX)
+        .map(String::from)
+        .chain(Name::is_valid(word).then(|| word.into()))
+        .collect()
 }
 
 /// The named group that `text` begins with, if `user` may know one of its members, and no longer display name fits.

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::directory::matcher;
 use super::{Core, Engine, Handled, Incoming, LogEngine, Reader};
+use crate::domain::UserId;
 use crate::protocol::content::membership::Listing;
 use crate::protocol::content::{People, PeopleRequest, Person, Role};
 use crate::protocol::{Event, Refusal};
@@ -56,7 +57,7 @@ pub(crate) fn roster(
     must_have_account(storage, request)?;
 
     let (matches, mut looked_at) = (matcher(&query), 0);
-    let is_wanted = |(name, account): &(&String, &Account)| {
+    let is_wanted = |(name, account): &(&UserId, &Account)| {
         looked_at += 1;
         matches(&[name, &account.display_name])
     };
@@ -101,8 +102,8 @@ fn is_colleague(storage: &ReplicatedStorage, Incoming { session, user, .. }: Inc
 
 fn with_accounts<'a>(
     storage: &'a ReplicatedStorage,
-    names: impl IntoIterator<Item = &'a String>,
-) -> impl Iterator<Item = (&'a String, &'a Account)> {
+    names: impl IntoIterator<Item = &'a UserId>,
+) -> impl Iterator<Item = (&'a UserId, &'a Account)> {
     names.into_iter().filter_map(|name| Some((name, storage.account(name)?)))
 }
 
@@ -111,7 +112,7 @@ fn page_of<'a>(
     engine: &LogEngine,
     core: &Core,
     request: Incoming,
-    accounts: impl Iterator<Item = (&'a String, &'a Account)>,
+    accounts: impl Iterator<Item = (&'a UserId, &'a Account)>,
     most: usize,
 ) -> People {
     let (storage, now_ms) = (&engine.storage, engine.clocks.corrected(request.step).wall_ms);
@@ -130,5 +131,5 @@ fn page_of<'a>(
     });
     let (people, has_more) = first_page(people, most);
     let next = people.last().filter(|_| has_more).map(|last| last.name.clone());
-    People { people, next, ..People::default() }
+    People { people, next: next.map(String::from), ..People::default() }
 }

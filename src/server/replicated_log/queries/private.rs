@@ -18,8 +18,8 @@ use std::iter;
 use super::feeds::Feeds;
 use super::replay::OrderedReplay;
 use super::{Incoming, LogEngine};
-use crate::domain::Index;
 use crate::domain::ids::{partner, partners};
+use crate::domain::{Index, RoomId};
 use crate::network::ConnId;
 use crate::protocol::Refusal;
 use crate::protocol::content::HistoryStart;
@@ -104,7 +104,7 @@ impl Feeds {
         after: Index,
     ) -> Option<HistoryStart> {
         let (read, rooms) = storage.rights().readable_conversations(session, after);
-        let rooms: Vec<&String> = rooms.collect();
+        let rooms: Vec<&RoomId> = rooms.collect();
         let is_due = !rooms.is_empty();
         let starts = storage.messages.history_start(rooms, read);
         if is_due {
@@ -119,9 +119,9 @@ impl Feeds {
 pub(crate) fn rooms_to_replay<'a>(
     storage: &'a ReplicatedStorage,
     session: &str,
-    room_id: &'a String,
+    room_id: &'a RoomId,
     read: Index,
-) -> impl Iterator<Item = &'a String> + use<'a> {
+) -> impl Iterator<Item = &'a RoomId> + use<'a> {
     let private =
         (room_id == PRIVATE).then(|| storage.rights().readable_conversations(session, read).1);
     iter::once(room_id).chain(private.into_iter().flatten())

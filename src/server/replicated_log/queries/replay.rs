@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 use crate::protocol::stamped_chat::{deleted, replayed};
 use crate::protocol::{Frame, Message};
 use crate::server::chat_state::ReplicatedStorage;
@@ -23,7 +23,7 @@ pub(crate) struct OrderedReplay {
     known: Index,
     /// For conversations: the index of the next entry, once it was looked up. That may need a block, and a user may have more conversations
     /// than the cache has blocks.
-    ahead: BTreeMap<String, Index>,
+    ahead: BTreeMap<RoomId, Index>,
     /// Since when the next entry waits for a block.
     pub(super) waits_since: Option<Instant>,
     /// Whether long messages were sent, or many conversations looked at: the rest then waits for the connection's rate
@@ -50,7 +50,7 @@ pub(crate) struct Entries<'a> {
 impl<'a> Entries<'a> {
     pub(crate) fn new(
         storage: &'a ReplicatedStorage,
-        rooms: impl Iterator<Item = &'a String>,
+        rooms: impl Iterator<Item = &'a RoomId>,
         replay: &OrderedReplay,
         has_updates: bool,
     ) -> Self {

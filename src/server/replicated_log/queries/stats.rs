@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
 
 use super::{Core, Handled, Incoming, LogEngine};
+use crate::domain::RoomId;
 use crate::protocol::Event;
 use crate::protocol::content::{RoomStatistics, Statistics, StatusRequest};
 use crate::server::chat_state::store::MessageStore;
@@ -17,11 +18,11 @@ pub(crate) fn request(
     asked: StatusRequest,
 ) -> Handled {
     let Incoming { conn, session, user, step, .. } = request;
-    let after = asked.after.unwrap_or_default();
-    let entered = core.presence.get(session).map_or(&[] as &[String], |info| info.rooms.as_slice());
+    let after = asked.after.map_or_default(RoomId::from);
+    let entered = core.presence.get(session).map_or(&[] as &[RoomId], |info| info.rooms.as_slice());
     let history = engine.storage.messages.history();
     let has_missed = Cell::new(false);
-    let in_numbers = |room_id: &String| {
+    let in_numbers = |room_id: &RoomId| {
         let (messages, marker) =
             (&engine.storage.messages, engine.storage.marks.read_marker(user, room_id));
         let unread = marker.map_or(Ok(0), |marker| {
@@ -44,15 +45,16 @@ pub(crate) fn request(
         .take(ROOMS_TOLD + 1);
     let (since, conversations) = engine.storage.rights().readable_conversations(session, 0);
     let is_kept =
-        |room_id: &&String| history.summary(room_id).is_some_and(|it| it.has_entry_after(since));
-    let names: BTreeSet<&String> = entered.chain(conversations.filter(is_kept)).collect();
-    let behind = names.range::<String, _>((Excluded(&after), Unbounded));
+        |room_id: &&RoomId| history.summary(room_id).is_some_and(|it| it.has_entry_after(since));
+    let names: BTreeSet<&RoomId> = entered.chain(conversations.filter(is_kept)).collect();
+    let behind = names.range::<RoomId, _>((Excluded(&after), Unbounded));
     let (rooms, has_more) = first_page(behind.copied().map(in_numbers), ROOMS_TOLD);
     if has_missed.get() {
         return Err(engine.blocks.wait(request));
     }
     let next = rooms.last().filter(|_| has_more).map(|room| room.room_id.clone());
-    let statistics = Statistics { rooms, next, ..engine.storage.statistics() };
+    let statistics =
+        Statistics { rooms, next: next.map(String::from), ..engine.storage.statistics() };
     core.charge_told(conn, statistics.rooms.len(), step);
     request.reply(core, Event::Stats(statistics));
     Ok(())

@@ -13,6 +13,7 @@ use std::time::Instant;
 use crossbeam_channel::Sender;
 
 use super::files::is_durable;
+use crate::domain::UserId;
 use crate::network::ConnId;
 use crate::network::fairness::{Buckets, Drain};
 use crate::protocol::content::link_preview::{
@@ -40,7 +41,7 @@ pub(crate) const TURNED_OFF: Denial = Denial::Forbidden("previews of links are t
 #[derive(Clone, Debug)]
 pub(crate) struct PreviewJob {
     conn: ConnId,
-    user: String,
+    user: UserId,
     message_id: String,
     pub(crate) url: String,
 }
@@ -54,8 +55,8 @@ pub(crate) struct Previews {
     /// `None` if this server has no thread for them.
     jobs: Option<Sender<PreviewJob>>,
     /// The account of each fetch that runs.
-    running: Vec<String>,
-    rates: Buckets<String>,
+    running: Vec<UserId>,
+    rates: Buckets<UserId>,
     /// The pieces for a connection and a link, the newest picture first.
     pictures: VecDeque<(ConnId, String, Vec<String>)>,
 }

@@ -225,7 +225,7 @@ pub(crate) fn status(engine: &LogEngine, core: &Core) -> Option<MailStatus> {
         refusals: refusals
             .iter()
             .take(REFUSALS_TOLD)
-            .map(|it| (it.0.clone(), it.1.clone()))
+            .map(|it| (it.0.to_string(), it.1.clone()))
             .collect(),
     })
 }

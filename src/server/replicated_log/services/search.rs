@@ -14,11 +14,10 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::IpAddr;
 use std::ops::Range;
-use std::sync::Arc;
 
 use crossbeam_channel::Sender;
 
-use crate::domain::Index;
+use crate::domain::{Index, UserId};
 use crate::network::ConnId;
 use crate::network::fairness::source_of;
 use crate::protocol::content::resolve::{Prefer, Sought};
@@ -52,13 +51,13 @@ pub(crate) struct Searches {
 pub(crate) struct SearchJob {
     conn: ConnId,
     /// Who takes a turn: an account, or all guests at an address.
-    owner: (Option<Arc<str>>, Option<IpAddr>),
+    owner: (Option<UserId>, Option<IpAddr>),
     pub(crate) session: String,
     pub(crate) query: Query,
     /// The user, if a person has typed the query.
-    typist: Option<String>,
+    typist: Option<UserId>,
     /// The user, if the search leaves out what that one reads only as an admin.
-    member: Option<String>,
+    member: Option<UserId>,
     /// The indexes that the dates leave. They are all applied.
     pub(crate) range: Range<Index>,
     /// Whether it goes by the time of writing, and not by index.
@@ -76,10 +75,10 @@ impl SearchJob {
     pub(crate) fn shown_people(
         &self,
         storage: &ReplicatedStorage,
-    ) -> impl FnOnce() -> Vec<(String, String)> + use<> {
+    ) -> impl FnOnce() -> Vec<(UserId, String)> + use<> {
         let accounts = self.typist.is_some().then(|| (**storage.people.accounts()).clone());
         let guest = self.typist.as_ref().filter(|user| storage.people.is_restricted(user));
-        let known: Option<BTreeSet<String>> = guest.map(|guest| {
+        let known: Option<BTreeSet<UserId>> = guest.map(|guest| {
             let users = storage.people.accounts().keys();
             users.filter(|user| storage.rights().may_know_user(guest, user)).cloned().collect()
         });

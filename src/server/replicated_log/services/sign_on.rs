@@ -231,7 +231,7 @@ fn grant(
     let token = asked.token()?.reveal();
     request.reply(
         core,
-        Event::Login(LoginAnswer::Granted { name: name.clone(), token: token.into() }),
+        Event::Login(LoginAnswer::Granted { name: name.to_string(), token: token.into() }),
     );
     Some(())
 }

@@ -9,7 +9,7 @@ use super::LogEngine;
 use super::leader::Context;
 use super::link::Packet;
 use super::mesh::Mesh;
-use crate::domain::ServerState;
+use crate::domain::{ServerState, UserId};
 use crate::protocol::content::bots::{CommandStep, Invocation, Trigger};
 use crate::server::chat_state::sites::directory::Class;
 use crate::server::chat_state::store::Read;
@@ -22,7 +22,7 @@ const WAITING_MAX: usize = 256;
 /// A step between two sites.
 #[derive(Debug)]
 pub(super) struct Crossing {
-    bot: String,
+    bot: UserId,
     content: CommandStep,
     /// `None` if it has arrived at this site.
     to_site: Option<String>,
@@ -31,7 +31,7 @@ pub(super) struct Crossing {
 
 pub(super) fn queue(
     engine: &mut LogEngine,
-    bot: String,
+    bot: UserId,
     content: CommandStep,
     to_site: Option<String>,
     step: &Step,

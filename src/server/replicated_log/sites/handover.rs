@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::leader::Context;
 use super::link::{Link, Packet, versions};
 use super::mesh::Mesh;
+use crate::domain::RoomId;
 use crate::domain::ids::partners;
 use crate::server::chat_state::files::Owner;
 use crate::server::chat_state::retention::Retentions;
@@ -87,11 +88,11 @@ impl Handover {
 /// What this site keeps of the room `subject`, or of the conversations of that account. One whose home is `next` has its retention there.
 fn retentions_of(subject: &Subject, next: &String, cx: &Context) -> Retentions {
     let (by_settings, brought) = (cx.retention_by_settings(), &cx.storage().settings.retentions);
-    let moves = |room_id: &String| {
+    let moves = |room_id: &RoomId| {
         (subject.class == Class::Room || partners(room_id).is_some())
             && cx.directory().home(&Class::Room.of(room_id)) != Some(next)
     };
-    let with_retention = |room_id: String| {
+    let with_retention = |room_id: RoomId| {
         let retention = brought.get(&room_id).copied().unwrap_or_else(|| by_settings(&room_id));
         (room_id, retention)
     };

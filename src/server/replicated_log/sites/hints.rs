@@ -7,6 +7,7 @@ use super::leader::Context;
 use super::link::Packet;
 use super::mesh::Mesh;
 use super::{LogEngine, as_leader};
+use crate::domain::UserId;
 use crate::protocol::content::Typing;
 use crate::protocol::content::sites::LinkStatus;
 use crate::protocol::{Message, PeerMessage};
@@ -21,7 +22,7 @@ const REPEAT: Duration = Duration::from_secs(10);
 /// What the leader has sent last.
 #[derive(Debug, Default)]
 pub(super) struct Hints {
-    online: BTreeSet<String>,
+    online: BTreeSet<UserId>,
     repeat_at: Option<Instant>,
 }
 
@@ -33,7 +34,7 @@ impl Hints {
             pass_on(Packet::Report(report), cx);
         }
         let connected = cx.core.presence.all().filter(|(_, it)| it.away_since.is_none());
-        let online: BTreeSet<String> = connected.map(|(_, it)| it.user.clone()).collect();
+        let online: BTreeSet<UserId> = connected.map(|(_, it)| it.user.clone()).collect();
         if repeats || online != self.online {
             for link in mesh.links.values().filter(|it| it.has_space(cx.step)) {
                 link.send(Packet::Online(cx.own().clone(), online.clone()), cx.step);
@@ -92,7 +93,7 @@ fn send_typing(notice: &Message<Typing>, mesh: &Mesh, cx: &Context) -> Option<()
         .filter(|(site, it)| cx.directory().is_held_by(&room, site) && it.has_space(cx.step));
     for (_, link) in links.filter(|_| !cx.storage().sites.is_elsewhere(user)) {
         link.send(
-            Packet::Typing { user: user.into(), room_id: room.name.clone(), thread },
+            Packet::Typing { user: user.into(), room_id: room.name.as_str().into(), thread },
             cx.step,
         );
     }

@@ -6,6 +6,7 @@ use std::time::Instant;
 use super::detour::Detour;
 use super::leader::Context;
 use super::pasts::Pasts;
+use crate::domain::UserId;
 use crate::domain::ids::partners;
 use crate::network::ConnId;
 pub(crate) use crate::protocol::sites::packets::{Beat, Packet, SitePacket, Versions};
@@ -224,7 +225,7 @@ fn page_of(
             .stamps()
             .rows_after(&subject.name, after, promised)?
             .into_iter()
-            .map(|it| Change::Row(subject.name.clone(), it.into()))
+            .map(|it| Change::Row(subject.name.as_str().into(), it.into()))
             .collect(),
     })
 }
@@ -234,7 +235,7 @@ pub(super) fn needs_of(storage: &ReplicatedStorage, change: &Change) -> Vec<Subj
     let mentioned = |text: &str| storage.people.mentioned_accounts(&Message::chat("", text));
     let (room_id, mut users, more) = match change {
         Change::Record(subject, record) if let Value::Rules(rules) = &record.value => {
-            (&subject.name, rules.users().map(String::from).collect(), Vec::new())
+            (subject.name.as_str(), rules.users().map(UserId::from).collect(), Vec::new())
         }
         Change::Record(_, record) if let Value::Site(site) = &record.value => {
             return site
@@ -250,7 +251,7 @@ pub(super) fn needs_of(storage: &ReplicatedStorage, change: &Change) -> Vec<Subj
                 users.push(msg.sender_id.clone());
             }
             users.retain(|_| !ChatFault::UnknownSender.is_planted());
-            (room_id, users, vec![Class::Rules.of(room_id)])
+            (room_id.as_str(), users, vec![Class::Rules.of(room_id)])
         }
         Change::Request(request) => {
             // A command names accounts in many fields.
@@ -260,8 +261,8 @@ pub(super) fn needs_of(storage: &ReplicatedStorage, change: &Change) -> Vec<Subj
                 .filter(|it| storage.account(it).is_some())
                 .chain([&*entry.sender_id]);
             (
-                &entry.room_id,
-                named.map(String::from).chain(mentioned(content)).collect(),
+                entry.room_id.as_str(),
+                named.map(UserId::from).chain(mentioned(content)).collect(),
                 // An invitation must not overtake the KICK before it.
                 Some(request.subject.clone())
                     .into_iter()

@@ -16,8 +16,8 @@ use super::inbox::Inbox;
 use super::leader::Context;
 use super::link::{Packet, Versions, needs_of, versions};
 use super::mesh::Mesh;
-use crate::domain::Index;
 use crate::domain::ids::partners;
+use crate::domain::{Index, RoomId};
 pub(crate) use crate::protocol::sites::packets::Word;
 use crate::server::chat_state::sites::branches::Stray;
 use crate::server::chat_state::sites::directory::Class;
@@ -33,11 +33,11 @@ const WITHDRAWN_MAX: usize = 64;
 #[derive(Debug, Default)]
 pub(super) struct Pasts {
     /// The last version of each room that the other side has offered.
-    offered: BTreeMap<String, Stamp>,
+    offered: BTreeMap<RoomId, Stamp>,
     /// As the home: its last answer; `None` while one is awaited.
-    open: BTreeMap<String, Option<Word>>,
+    open: BTreeMap<RoomId, Option<Word>>,
     /// As the mirror: its question, and the index of the entry that must be applied before the answer.
-    asked: BTreeMap<String, (Word, Option<Index>)>,
+    asked: BTreeMap<RoomId, (Word, Option<Index>)>,
 }
 
 impl Pasts {
@@ -62,7 +62,7 @@ impl Pasts {
             .for_each(|(room_id, version)| self.note_offer(room_id, *version));
     }
 
-    pub(super) fn hear(&mut self, room_id: String, word: Word) {
+    pub(super) fn hear(&mut self, room_id: RoomId, word: Word) {
         if let Word::Version(version) = word {
             self.offered.insert(room_id.clone(), version);
         }

@@ -19,7 +19,7 @@
 //! A new leader starts from the beginning, and finds only what is left.
 
 use super::Appender;
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 use crate::protocol::content::Cause;
 use crate::protocol::content::raft::Erase;
 use crate::protocol::{Message, Recorded};
@@ -45,7 +45,7 @@ pub(crate) struct Erased {
     /// Whether its messages are done, so that the next two fields are about its reactions.
     is_at_reactions: bool,
     /// All rooms before this one are done.
-    room_id: String,
+    room_id: RoomId,
     /// In this room, the messages up to this index are done.
     up_to: Index,
     /// The index of the last ERASE. The leader goes on when it has applied it.
@@ -128,8 +128,8 @@ impl Erased {
             Some(last) => (room_id, last),
             // The next tick finds the block in memory.
             None if page.is_err() => return,
-            // The least text that is greater than the name of this room.
-            None => (room_id + "\0", 0),
+
+            None => (next_after(&room_id), 0),
         };
     }
 
@@ -154,7 +154,7 @@ impl Erased {
         }
         let found = storage.messages.next_reactions(&room_id, user, self.up_to).ok()?;
         let Some((own, last)) = found.filter(|_| self.up_to < erasure.removed) else {
-            self.room_id.push('\0');
+            self.room_id = next_after(&room_id);
             return Some(());
         };
         let own: Vec<_> = own.into_iter().filter(|it| it.seq() < erasure.removed).collect();
@@ -196,4 +196,9 @@ fn erasures_of_row(
         None if !details.imported && details.origin.is_none() => Vec::new(),
         _ => vec![erase(row, None)],
     })
+}
+
+/// The least id that is greater than `room_id`.
+fn next_after(room_id: &str) -> RoomId {
+    format!("{room_id}\0").into()
 }

@@ -12,8 +12,8 @@
 use std::collections::BTreeSet;
 
 use super::Appender;
-use crate::domain::Index;
 use crate::domain::ids::Name;
+use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::timer::{Timer, TimerRequest};
 use crate::protocol::content::{AccessChange, AccountContent, Registration};
 use crate::protocol::{Change, Entry, Message};
@@ -26,16 +26,16 @@ use crate::server::step::Step;
 #[derive(Debug, Default)]
 pub(super) struct Lapses {
     has_seen_all: bool,
-    rooms: BTreeSet<String>,
+    rooms: BTreeSet<RoomId>,
     /// Each user who has left a room while a message of theirs repeats there, with that room.
-    left: BTreeSet<(String, String)>,
+    left: BTreeSet<(UserId, RoomId)>,
     /// The last entry that it has appended for them.
     appended: Index,
 }
 
 fn repeats_in<'a>(
     storage: &'a ReplicatedStorage,
-    (user, room_id): &'a (String, String),
+    (user, room_id): &'a (UserId, RoomId),
 ) -> impl Iterator<Item = &'a Timer> {
     storage
         .marks
@@ -49,7 +49,7 @@ impl Lapses {
     pub(super) fn note(&mut self, storage: &ReplicatedStorage, entry: &Entry) {
         let touched = storage.rooms.touched();
         if !touched.memberships.is_empty() || matches!(entry.change(), Change::Timer(_)) {
-            let has_ended = |(user, room_id): &&(String, String)| {
+            let has_ended = |(user, room_id): &&(UserId, RoomId)| {
                 !storage.rights().may_repeat_in(user, room_id)
             };
             self.left.extend(touched.memberships.iter().filter(has_ended).cloned());
@@ -102,7 +102,7 @@ impl Lapses {
 
 /// The changes that take the banned members out of `room_id`.
 fn exclusions(storage: &ReplicatedStorage, room_id: &str) -> Vec<AccountContent> {
-    let exclusion = |user: &String| {
+    let exclusion = |user: &UserId| {
         let change = AccessChange::Exclude(user.parse().ok()?);
         Some(AccountContent::Access { room: room_id.parse().ok()?, change })
     };
@@ -111,7 +111,7 @@ fn exclusions(storage: &ReplicatedStorage, room_id: &str) -> Vec<AccountContent>
 }
 
 /// The entries that turn each repeating message of a former `membership` into a reminder.
-fn endings(storage: &ReplicatedStorage, membership @ (user, _): &(String, String)) -> Vec<Message> {
+fn endings(storage: &ReplicatedStorage, membership @ (user, _): &(UserId, RoomId)) -> Vec<Message> {
     let left = repeats_in(storage, membership);
     let requests = |timer: &Timer| {
         let reminder = Overview(storage).last_reminder(user, timer);

@@ -23,7 +23,7 @@ use std::time::Duration;
 
 use super::LogEngine;
 use super::erasure::{erase_entry, period_ms, period_of};
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 use crate::protocol::content::raft::{Erase, Forget};
 use crate::protocol::{Change, Entry, Message, RecordType};
 use crate::server::chat_state::Overview;
@@ -46,7 +46,7 @@ const SPARED_BYTES_MAX: usize = 4 << 20;
 pub(super) struct LastForget {
     up_to: Index,
     /// The version of the settings, and the rooms that they have spared. After a change, such a room may have overdue messages.
-    settings: (Index, BTreeSet<String>),
+    settings: (Index, BTreeSet<RoomId>),
     /// Whether it spared too many rooms, and so was not appended.
     is_too_long: bool,
 }

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use super::{Appender, Upkeep};
+use crate::domain::UserId;
 use crate::domain::timestamp::AHEAD_MS_MAX;
 use crate::protocol::content::timer::{Timer, TimerRequest};
 use crate::protocol::{Change, Entry};
@@ -17,7 +18,7 @@ const FIRED_MAX: usize = 64;
 
 /// The owner and the time of each timer that was set during the present wait. After a restart these timers wait, too.
 #[derive(Debug, Default)]
-pub(super) struct NewTimers(BTreeSet<(String, u64)>);
+pub(super) struct NewTimers(BTreeSet<(UserId, u64)>);
 
 impl NewTimers {
     /// `entry` was just applied to `storage`.
@@ -44,8 +45,8 @@ impl Upkeep {
         }
         let safe_ms = Overview(storage).safe_ms(step.wall_ms, SHORT_WAIT_MS);
         let now_ms = Overview(storage).safe_ms(step.wall_ms, 0);
-        let waits = |user: &String, timer: &Timer| {
-            timer.at > safe_ms && !new.contains(&(user.clone(), timer.at))
+        let waits = |user: &UserId, timer: &Timer| {
+            timer.at > safe_ms && !new.contains(&(user.as_str().into(), timer.at))
                 || lapses.holds(user, timer)
         };
         let due = Overview(storage).due_timers(now_ms, waits);

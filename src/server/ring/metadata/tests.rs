@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::*;
-use crate::domain::Incarnation;
+use crate::domain::{Incarnation, RoomId};
 use crate::network::transport::Outbox;
 use crate::protocol::Envelope;
 
@@ -14,7 +14,7 @@ mod loss;
 struct Cluster {
     stores: BTreeMap<NodeId, MetadataStore>,
     live: BTreeSet<NodeId>,
-    held: BTreeMap<NodeId, BTreeMap<String, u64>>,
+    held: BTreeMap<NodeId, BTreeMap<RoomId, u64>>,
     /// The last term that each server has heard of.
     terms: BTreeMap<NodeId, Term>,
     wire: VecDeque<(NodeId, Envelope)>,
@@ -36,8 +36,8 @@ impl Cluster {
     fn step(
         &mut self,
         id: &str,
-        act: impl FnOnce(&mut MetadataStore, View, &Outbox) -> Vec<String>,
-    ) -> Vec<String> {
+        act: impl FnOnce(&mut MetadataStore, View, &Outbox) -> Vec<RoomId>,
+    ) -> Vec<RoomId> {
         let outbox = Outbox::new();
         let id = NodeId::from(id);
         let held = self.held.get(&id).cloned().unwrap_or_default();
@@ -45,8 +45,8 @@ impl Cluster {
         let store = self.stores.get_mut(&id).expect("a server");
         let before = store.room_locations.clone();
         let mut changed = act(store, view, &outbox);
-        let moved = |room_id: &&String| before.get(*room_id) != store.host(room_id);
-        let mut expected: Vec<String> =
+        let moved = |room_id: &&RoomId| before.get(*room_id) != store.host(room_id);
+        let mut expected: Vec<RoomId> =
             before.keys().chain(store.room_locations.keys()).filter(moved).cloned().collect();
         expected.sort();
         expected.dedup();
@@ -105,7 +105,7 @@ impl Cluster {
         self.step(id, |store, view, cm| store.request(room, &leader, view, cm));
     }
 
-    fn hand(&mut self, to: &str, from: &str, content: &MetadataContent) -> Vec<String> {
+    fn hand(&mut self, to: &str, from: &str, content: &MetadataContent) -> Vec<RoomId> {
         let msg = Envelope::typed("METADATA_UPDATE", from).with_content(content);
         self.step(to, |store, view, cm| {
             store.handle_message(&PeerMessage::of_ring(&msg).unwrap(), view, cm)
@@ -153,12 +153,12 @@ impl Cluster {
     }
 }
 
-fn map(rooms: &BTreeMap<String, NodeId>) -> String {
+fn map(rooms: &BTreeMap<RoomId, NodeId>) -> String {
     rooms.iter().map(|(room, host)| format!("{room}={host}")).collect::<Vec<_>>().join(" ")
 }
 
-fn rooms(pairs: &[(&str, &str)]) -> BTreeMap<String, NodeId> {
-    pairs.iter().map(|(room, host)| ((*room).to_string(), NodeId::from(*host))).collect()
+fn rooms(pairs: &[(&str, &str)]) -> BTreeMap<RoomId, NodeId> {
+    pairs.iter().map(|(room, host)| ((*room).into(), NodeId::from(*host))).collect()
 }
 
 fn term(counter: u64, leader: &str) -> Term {
@@ -464,7 +464,7 @@ fn malformed_names_are_refused() {
     for bad in ["", "a\nb", long.as_str()] {
         let mut cluster = led_by_n3();
         cluster.hand("n3", "n1", &MetadataContent::Request { room_id: bad.into() });
-        let held = BTreeMap::from([(bad.to_string(), 5)]);
+        let held = BTreeMap::from([(bad.into(), 5)]);
         let room_locations = rooms(&[(bad, "n1"), ("b", "n1")]);
         cluster.hand("n3", "n1", &MetadataContent::Report { held, room_locations, version: None });
         assert_eq!(map(cluster.store("n3").room_locations()), "b=n1", "{bad:?}");

@@ -54,7 +54,7 @@ fn tell(cluster: &TestCluster, id: &str) -> Vec<String> {
     let told = entries(cluster, id);
     let name = |entry: &Entry| match entry.origin {
         Some(_) => entry.room_id.clone(),
-        None => entry.message_id.clone(),
+        None => entry.message_id.as_str().into(),
     };
     let told = told.iter().map(|entry| format!("{} {}", entry.type_name(), name(entry)));
     told.map(|text| text.trim().to_string()).collect()

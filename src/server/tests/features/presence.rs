@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use super::three::three;
 use super::*;
+use crate::domain::{RoomId, UserId};
 use crate::protocol::content::{ClientHeartbeat, Kick};
 use crate::server::core::presence::GRACE;
 
 /// The sessions that the server `id` knows: the user, the rooms, and whether it is away.
-fn online(cluster: &TestCluster, id: &str) -> BTreeMap<String, (Vec<String>, bool)> {
+fn online(cluster: &TestCluster, id: &str) -> BTreeMap<UserId, (Vec<RoomId>, bool)> {
     let all = cluster.node(id).presence.all();
     all.map(|(_, info)| (info.user.clone(), (info.rooms.clone(), info.away_since.is_some())))
         .collect()
@@ -108,7 +109,7 @@ fn a_server_that_loads_a_snapshot_knows_who_is_online() {
 }
 
 /// Alice and carol, and whether they are away.
-fn both_in_the_lobby(away: bool) -> BTreeMap<String, (Vec<String>, bool)> {
+fn both_in_the_lobby(away: bool) -> BTreeMap<UserId, (Vec<RoomId>, bool)> {
     BTreeMap::from(["alice", "carol"].map(|name| (name.into(), (vec!["lobby".into()], away))))
 }
 

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use super::Play;
-use crate::domain::{Incarnation, NodeId, VectorClock};
+use crate::domain::{Incarnation, NodeId, RoomId, VectorClock};
 use crate::network::ConnId;
 use crate::protocol::content::{
     ElectionContent, Heartbeat, Held, Hello, Joined, MetadataContent, Position, SyncContent,
@@ -85,7 +85,7 @@ impl View {
             ring: ring.join(" "),
             leader,
             ready: node.is_ready(),
-            rooms: rooms.map(|(room, host)| (room.clone(), host.to_string())).collect(),
+            rooms: rooms.map(|(room, host)| (room.into(), host.to_string())).collect(),
         }
     }
 
@@ -409,7 +409,7 @@ fn metadata(msg: &Envelope) -> Option<String> {
         MetadataContent::Request { room_id } => format!("request {room_id}"),
         MetadataContent::Collect { term } => format!("collect in term {}", term.counter),
         MetadataContent::Report { held, room_locations, .. } => {
-            let held: Vec<String> = held.into_keys().collect();
+            let held: Vec<String> = held.into_keys().map(String::from).collect();
             let held = if held.is_empty() { "nothing".into() } else { held.join(" ") };
             format!("report: holds {held}, believes {}", locations(&room_locations))
         }
@@ -420,7 +420,7 @@ fn metadata(msg: &Envelope) -> Option<String> {
     })
 }
 
-fn locations(rooms: &BTreeMap<String, NodeId>) -> String {
+fn locations(rooms: &BTreeMap<RoomId, NodeId>) -> String {
     let rooms: Vec<String> = rooms.iter().map(|(room, host)| format!("{room} at {host}")).collect();
     if rooms.is_empty() { "nothing".into() } else { rooms.join(" ") }
 }

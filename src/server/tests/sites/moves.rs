@@ -377,9 +377,11 @@ fn a_read_mention_stays_read_when_a_restored_home_sends_it_again() {
     let [base, _, last] = indexes.map(|index| state.stamps().stamp_at("lobby", index).unwrap());
     let rows = state.stamps().rows_after("lobby", base, last).unwrap();
     let base = Some((base, indexes[0]));
-    let mut changes = vec![Change::Rewind { room_id: lobby(), last, base, tail: Vec::new() }];
-    changes.extend([indexes[1], indexes[2], 0].map(|index| Change::Withdraw(lobby(), index)));
-    changes.extend(rows.into_iter().map(|row| Change::Row(lobby(), row.into())));
+    let mut changes =
+        vec![Change::Rewind { room_id: lobby().into(), last, base, tail: Vec::new() }];
+    changes
+        .extend([indexes[1], indexes[2], 0].map(|index| Change::Withdraw(lobby().into(), index)));
+    changes.extend(rows.into_iter().map(|row| Change::Row(lobby().into(), row.into())));
     for change in changes {
         state.now.index += 1;
         state.route(&change.into_entry().into(), state.now.ms);

@@ -106,7 +106,10 @@ impl Person {
         let end = cluster.connect(id.as_str());
         cluster.say(
             &end,
-            Envelope { sender_id: self.name.clone(), ..message("CLIENT_JOIN", "hello", "", &join) },
+            Envelope {
+                sender_id: self.name.as_str().into(),
+                ..message("CLIENT_JOIN", "hello", "", &join)
+            },
         );
         (self.end, self.is_welcome, self.heard_ms) = (Some(end), false, ms);
         self.pending.iter_mut().for_each(|it| it.1 = false);

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::leader::{Job, Leader, TICK, Worker};
-use crate::domain::Secret;
+use crate::domain::{Secret, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::mail::{Mail, MailSettings};
 use crate::server::chat_state::jumps::SHORT_WAIT_MS;
@@ -57,8 +57,8 @@ pub(crate) struct Mailer {
     /// When the last attempt began. `None` once the connection is closed.
     last_attempt: Option<Instant>,
     /// The accounts whose unread messages are looked for next, the last account of that batch, and when the batch was chosen.
-    unchecked: Vec<String>,
-    last_checked: String,
+    unchecked: Vec<UserId>,
+    last_checked: UserId,
     checked_at: Option<Instant>,
 }
 
@@ -71,7 +71,7 @@ fn queue_of(user: &str, letter: &Letter) -> String {
 }
 
 /// The first letter of each [queue](queue_of), with its user.
-type Queued<'a> = BTreeMap<String, (&'a String, &'a Letter)>;
+type Queued<'a> = BTreeMap<String, (&'a UserId, &'a Letter)>;
 
 fn queued(state: &ReplicatedStorage) -> Queued<'_> {
     let accounts = state.people.accounts().tagged(&Tag::QueuedMail);
@@ -208,7 +208,7 @@ impl Mailer {
         &self,
         queued: Queued<'a>,
         leader: &Leader<Self>,
-    ) -> Option<(&'a String, &'a Letter)> {
+    ) -> Option<(&'a UserId, &'a Letter)> {
         let ready = queued.into_iter().filter(|(queue, (user, letter))| {
             let is_quiet = letter.purpose == Purpose::Unread
                 && leader.state.people.is_quiet(user, leader.now_ms);

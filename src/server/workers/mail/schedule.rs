@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use crate::domain::UserId;
 use crate::network::backoff::Backoff;
 use crate::server::chat_state::mail::Letter;
 
@@ -115,7 +116,7 @@ pub(super) struct Schedule {
 
 impl Schedule {
     /// Forgets the mails that are no longer the first of their queue. Another letter, such as one to a corrected address, need not wait.
-    pub(super) fn follow(&mut self, queued: &BTreeMap<String, (&String, &Letter)>) {
+    pub(super) fn follow(&mut self, queued: &BTreeMap<String, (&UserId, &Letter)>) {
         self.delayed.retain(|queue, mail| {
             queued.get(queue).is_some_and(|(_, letter)| **letter == mail.letter)
         });

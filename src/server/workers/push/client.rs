@@ -97,7 +97,8 @@ impl Client<Pusher> for PushClient {
         };
         let left_ms = LASTS_MS.saturating_sub(now_ms.saturating_sub(notification.ms));
         // The service reads the topic, and must not learn the room from it.
-        let topic = Sha256::new().chain_update(&*to.auth).chain_update(&notification.room_id);
+        let topic =
+            Sha256::new().chain_update(&*to.auth).chain_update(notification.room_id.as_str());
         let agent = match &self.proxied {
             Some((agent, domains)) if addresses::is_within(&to.endpoint, domains) => agent,
             _ => &self.agent,

@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 
 use super::Search;
 use super::parts::{READ_MAX, WINDOW, changed_rooms, next_part, origin_at};
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 use crate::network::backoff::Backoff;
 use crate::search::index::{self, IndexError, Progress, Writer};
 use crate::server::replicated_log::period_ms;
@@ -162,7 +162,7 @@ impl Search {
     fn round(&self, writer: &mut Writer, done: Index, pace: &mut Pace) -> Result<bool, IndexError> {
         let (mut batch, mut bytes, mut is_whole) = (Vec::new(), 0, true);
         let behind = self.rooms_behind(writer, done).into_iter();
-        let mut behind: BTreeMap<(Index, String), Progress> = behind
+        let mut behind: BTreeMap<(Index, RoomId), Progress> = behind
             .map(|(room_id, goal)| ((writer.progress(&room_id).up_to, room_id), goal))
             .collect();
         while let Some(((after, room_id), goal)) = behind.pop_first() {
@@ -194,7 +194,7 @@ impl Search {
     }
 
     /// The rooms with an entry after the index `after` that the index lacks something of, and how far it should be.
-    fn rooms_behind(&self, writer: &Writer, mut after: Index) -> BTreeMap<String, Progress> {
+    fn rooms_behind(&self, writer: &Writer, mut after: Index) -> BTreeMap<RoomId, Progress> {
         let mut behind = BTreeMap::new();
         loop {
             let rooms =

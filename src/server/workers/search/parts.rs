@@ -1,6 +1,6 @@
 //! What the `indexer` reads from the store. Each function takes a bounded time, because the node is locked meanwhile.
 
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 use crate::protocol::Message;
 use crate::protocol::content::Cause;
 use crate::search::index::{Origin, Part, Progress};
@@ -14,7 +14,7 @@ const READ_BYTES_MAX: usize = 128 * 1024;
 pub(super) const WINDOW: Index = 8192;
 
 /// The next rooms with an entry after the index `after`, by their last entry. For each, the progress of a complete index.
-pub(super) fn changed_rooms(store: &impl MessageStore, after: Index) -> Vec<(String, Progress)> {
+pub(super) fn changed_rooms(store: &impl MessageStore, after: Index) -> Vec<(RoomId, Progress)> {
     let rooms = store.rooms(WhichRooms::Changed { after }).take(READ_MAX).map(|room_id| {
         let room = store.summary(room_id).unwrap_or_default();
         (room_id.clone(), Progress { up_to: room.last, forgotten: room.forgotten })

@@ -36,6 +36,7 @@ impl Page {
         self.has_history = true;
         let mut places: Vec<String> = (1..=BEGUN)
             .map(|distance| conversation(&self.user, &self.colleague(distance)))
+            .map(String::from)
             .collect();
         places.push(self.rooms[self.number % EVERYBODY].clone());
         for (number, room) in places.iter().cycle().take(EARLIER * places.len()).enumerate() {

@@ -73,7 +73,7 @@ impl World {
             return false;
         };
         let content: Value = msg.content.parse().unwrap_or_default();
-        let is_wanted = |room: &Value| joins.iter().any(|it| *room == it.0.room_id);
+        let is_wanted = |room: &Value| joins.iter().any(|it| *room == *it.0.room_id);
         let Some(rooms) = content["rooms"].as_array().filter(|it| it.iter().all(is_wanted)) else {
             self.session(host, |session| {
                 session.change_server("RESUME failed, or has other rooms")
@@ -81,7 +81,7 @@ impl World {
             return true;
         };
         let (resumed, others): (Vec<_>, Vec<_>) =
-            joins.into_iter().partition(|(join, _)| rooms.iter().any(|it| *it == join.room_id));
+            joins.into_iter().partition(|(join, _)| rooms.iter().any(|it| *it == *join.room_id));
         self.send_all(host, others.into_iter().map(|it| it.0).chain(held).collect());
         for (join, position) in resumed {
             self.count("room resumed");

@@ -9,7 +9,7 @@ use super::{Account, KnownToken, Login};
 use crate::domain::ids::Name;
 use crate::domain::provider::Subject;
 use crate::domain::sentence::sentence;
-use crate::domain::{Index, TokenId};
+use crate::domain::{Index, TokenId, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::audit::{Act, Record};
 use crate::protocol::content::login::Passwords;
@@ -173,14 +173,14 @@ impl Account {
 
 impl People {
     /// The name of the account of `subject`.
-    pub(crate) fn name_of_subject(&self, subject: &Subject) -> Option<&String> {
+    pub(crate) fn name_of_subject(&self, subject: &Subject) -> Option<&UserId> {
         let has_it = |it: &Account| it.linked.as_ref().is_some_and(|it| it.subject == *subject);
         let mut tagged = self.accounts.tagged(&Tag::subject(subject));
         tagged.find(|(_, account)| has_it(account)).map(|(name, _)| name)
     }
 
     /// The name of the account that has `token` from a sign-on, if that is valid at the log time `now_ms`.
-    pub(crate) fn signed_on_with(&self, token: TokenId, now_ms: u64) -> Option<&String> {
+    pub(crate) fn signed_on_with(&self, token: TokenId, now_ms: u64) -> Option<&UserId> {
         let mut tagged = self.accounts.tagged(&Tag::SignOn(token));
         tagged.find(|(_, account)| account.token(&token, now_ms).is_some()).map(|(name, _)| name)
     }
@@ -293,7 +293,7 @@ impl PeopleEditor<'_> {
     }
 
     /// Gives a new subject its account, and returns the name.
-    pub(crate) fn link(&mut self, signed: &SignedOn) -> Result<String, Denial> {
+    pub(crate) fn link(&mut self, signed: &SignedOn) -> Result<UserId, Denial> {
         let (SignedOn { identity, link, .. }, seq) = (signed, self.now.index);
         let name = link.as_ref().map_or(&identity.name, |(name, _)| name);
         self.trail.act_as(self.people, name);
@@ -323,6 +323,6 @@ impl PeopleEditor<'_> {
             account.display_name.clone_from(&identity.display_name);
             self.people.index(name);
         }
-        Ok(name.to_string())
+        Ok(name.into())
     }
 }

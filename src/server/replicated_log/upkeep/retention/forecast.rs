@@ -1,8 +1,8 @@
 //! What a [`Policy`] would delete, for an operator who changes a setting, confirms the date or imports a chat.
 
 use super::Policy;
-use crate::domain::Index;
 use crate::domain::checked::NUMBER_MAX;
+use crate::domain::{Index, RoomId};
 use crate::protocol::content::import::Ages;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::store::{End, MessageStore, Read, WhichRooms};
@@ -37,7 +37,7 @@ impl Policy<'_> {
 
     /// The number of rooms whose brought retention is longer than what the `next` policy gives them.
     pub(crate) fn count_shortened_moved(&self, next: &Policy) -> u64 {
-        let is_shortened = |room_id: &&String| {
+        let is_shortened = |room_id: &&RoomId| {
             let (old, new) = (self.rule(room_id), next.rule(room_id));
             let by_settings = next.by_settings(room_id);
             let new_ms = by_settings.age_ms.unwrap_or(u64::MAX);
@@ -95,7 +95,7 @@ impl Policy<'_> {
             rooms.by_ref().take(COUNTED_ROOMS).map(|room_id| (room_id, count(room_id))).collect();
         let missed = counts.iter().find(|(_, count)| count.is_err()).map(|(room_id, _)| *room_id);
         let sum = counts.iter().map_while(|(_, count)| count.ok()).sum();
-        (sum, missed.or_else(|| rooms.next()).cloned())
+        (sum, missed.or_else(|| rooms.next()).map(String::from))
     }
 
     /// At most this many messages stay only because nobody has confirmed the date.
@@ -106,7 +106,7 @@ impl Policy<'_> {
         if !of_chat.iter().chain(of_rooms.values()).any(is_held) {
             return 0;
         }
-        let count = |room_id: &String| {
+        let count = |room_id: &RoomId| {
             let of_chat = || of_chat.filter(|_| self.rule(room_id).follows_retain);
             let age_ms = of_rooms.get(room_id).copied().or_else(of_chat).filter(is_held)?;
             Some(storage.messages.count_at_most_before(room_id, now_ms.saturating_sub(age_ms)))

@@ -13,7 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::domain::Index;
+use crate::domain::{Index, RoomId};
 use crate::protocol::content::settings::Values;
 use crate::server::chat_state::retention::{Retention, Retentions};
 use crate::server::chat_state::store::{End, MessageStore, Read};
@@ -98,9 +98,9 @@ impl<'a> Policy<'a> {
     }
 
     /// The rule of each room that a setting names, or that has brought its retention.
-    pub(super) fn exceptions(&self) -> BTreeMap<String, RoomRule> {
+    pub(super) fn exceptions(&self) -> BTreeMap<RoomId, RoomRule> {
         let rooms: BTreeSet<&str> =
-            self.named_rooms().chain(self.brought.keys().map(String::as_str)).collect();
+            self.named_rooms().chain(self.brought.keys().map(RoomId::as_str)).collect();
         rooms.into_iter().map(|room_id| (room_id.into(), self.rule(room_id))).collect()
     }
 

@@ -1,7 +1,7 @@
 //! The store under message loss, changes of leader and random orders.
 
 use super::super::*;
-use crate::domain::Incarnation;
+use crate::domain::{Incarnation, RoomId};
 use crate::network::transport::Outbox;
 use crate::protocol::Envelope;
 
@@ -18,7 +18,7 @@ struct Server {
     store: MetadataStore,
     live: BTreeSet<NodeId>,
     term: Option<Term>,
-    held: BTreeMap<String, u64>,
+    held: BTreeMap<RoomId, u64>,
     outbox: Outbox,
 }
 
@@ -33,7 +33,7 @@ impl Server {
         }
     }
 
-    fn lead(&mut self, term: Term) -> Vec<String> {
+    fn lead(&mut self, term: Term) -> Vec<RoomId> {
         self.term = Some(term.clone());
         self.step(|store, view, cm| store.become_leader(&term, view, cm))
     }
@@ -73,7 +73,7 @@ fn converges(seed: u64) {
     let mut servers: Vec<Server> = names.iter().map(|id| Server::new(id, &names)).collect();
     let mut links: BTreeMap<(usize, usize), Vec<Envelope>> = BTreeMap::new();
     let mut leader = 0;
-    let mut given: BTreeSet<String> = BTreeSet::new();
+    let mut given: BTreeSet<RoomId> = BTreeSet::new();
     servers[0].lead(term(1, "n1"));
     for round in 0..200u64 {
         let healed = round >= 120;
@@ -92,7 +92,7 @@ fn converges(seed: u64) {
             }
             _ => {
                 let room_id = format!("r{}", rng.u32(..12));
-                *servers[at].held.entry(room_id).or_default() += 1;
+                *servers[at].held.entry(room_id.into()).or_default() += 1;
             }
         }
         if healed || rng.u32(..4) == 0 {
