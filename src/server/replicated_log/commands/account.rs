@@ -12,10 +12,10 @@
 //! change that was committed before counts.
 
 use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN};
+use crate::domain::Secret;
 use crate::domain::ids::LOBBY;
 use crate::domain::ids::Name;
 use crate::domain::sentence::text;
-use crate::domain::{Secret, UserId};
 use crate::network::ConnId;
 use crate::protocol::checks::check_id;
 use crate::protocol::content::login::LoginAnswer;
@@ -320,9 +320,9 @@ fn list_accounts(storage: &ReplicatedStorage, core: &mut Core, request: Incoming
 
 impl Core {
     /// The session under which the change that `request` asks for is forwarded. Without a session, it must come from an operator.
-    pub(crate) fn author_of(&self, request: Incoming) -> Result<UserId, Refusal> {
+    pub(crate) fn author_of(&self, request: Incoming) -> Result<String, Refusal> {
         match request.session {
-            "" if request.is_of_operator(self) => Ok(operator_session(self, request.conn).into()),
+            "" if request.is_of_operator(self) => Ok(operator_session(self, request.conn)),
             "" => Err(Refusal::key_needed()),
             session => Ok(session.into()),
         }
