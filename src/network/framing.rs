@@ -103,7 +103,7 @@ impl Framing {
 ///
 /// let mut decoder = Decoder::new(FRAME_BYTES_MAX);
 /// decoder.push(b"{\"type\":\"STATUS\"}\n{\"type\":\"CH");
-/// assert_eq!(decoder.next_message().unwrap().unwrap().kind().as_str(), "STATUS");
+/// assert_eq!(decoder.next_message().unwrap().unwrap().type_name(), "STATUS");
 /// assert!(decoder.next_message().is_none(), "the second line is not whole yet");
 /// ```
 #[derive(Debug)]

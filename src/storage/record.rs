@@ -30,13 +30,13 @@ const PREFIX_BYTES: usize = BEFORE_CRC.len() + CRC_DIGITS + AFTER_CRC.len();
 /// Appends the line of `msg` to `out`, its newline included.
 ///
 /// ```
-/// use roundtable::domain::{Message, MessageType};
+/// use roundtable::protocol::{Message, RecordType};
 /// use roundtable::storage::record;
 ///
-/// let message = Message::new(MessageType::Status, "n1");
+/// let message = Message::of(RecordType::Noop, "n1");
 /// let mut line = Vec::new();
 /// record::encode(&message, &mut line);
-/// assert_eq!(line, b"{\"crc\":\"afe11849\",\"type\":\"STATUS\",\"sender_id\":\"n1\"}\n");
+/// assert_eq!(line, b"{\"crc\":\"e7b99e01\",\"type\":\"NOOP\",\"sender_id\":\"n1\"}\n");
 /// assert_eq!(record::decode(&line[..line.len() - 1]), Ok(message));
 /// ```
 pub fn encode(msg: &Message, out: &mut Vec<u8>) {
