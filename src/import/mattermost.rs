@@ -23,6 +23,8 @@ use crate::gateway::slack_text;
 /// How the name of the file of lines ends, the most likely first.
 const ENDINGS: [&str; 3] = ["import.jsonl", ".jsonl", ".json"];
 
+/// As seconds, these times are between 2001 and 2286. As milliseconds, they are early in 1970.
+const TIMES_IN_SECONDS: std::ops::Range<u64> = 1_000_000_000..10_000_000_000;
 /// The length of Mattermost's ids.
 const ID_BYTES: usize = 26;
 const POST: Shape = Shape {
@@ -231,6 +233,11 @@ fn post(
         sink.left_out_files(shared.len());
         return None;
     };
+    if TIMES_IN_SECONDS.contains(&time_ms) {
+        sink.skipped("messages whose time is in seconds, and not in milliseconds", room);
+        sink.left_out_files(shared.len());
+        return None;
+    }
     report_parts(message, room, sink);
     let person = webhook_of(&message["props"]).unwrap_or_else(|| Person::unlisted(&user));
     let sender = person.id.clone();

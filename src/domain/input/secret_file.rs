@@ -67,6 +67,7 @@ impl StoreKeys {
         let is_shifted = token.is_some()
             && ["AKIA", "ASIA"].iter().any(|start| secret.starts_with(start))
             && secret.len() == 20;
+        let is_empty = access.is_empty() || secret.is_empty();
         let has_space = [&access, &secret]
             .into_iter()
             .chain(&token)
@@ -76,6 +77,7 @@ impl StoreKeys {
             || access.ends_with(':')
             || is_shifted
             || has_space
+            || is_empty
         {
             return Err(STORE_FORM.into());
         }
@@ -263,6 +265,7 @@ mod tests {
                 "{text}"
             );
         }
+        assert!(StoreKeys::parse("Access key ID,Secret access key\n,se/cret=").is_err());
         let of_sts = "aws_access_key_id=K\naws_secret_access_key=S\naws_session_token=T";
         assert_eq!(StoreKeys::parse(of_sts).unwrap().to_lines(), "K\nS\nT");
     }

@@ -385,6 +385,14 @@ fn texts_and_cards_of_mattermost_are_commonmark_and_a_webhook_has_its_own_name()
 }
 
 #[test]
+fn a_time_of_mattermost_in_seconds_is_not_taken_for_1970() {
+    let line = json!({"type": "post", "post": {"user": "bob", "create_at": 1_700_000_000, "message": "hello"}});
+    let records = of_file(mattermost::open, line.to_string().as_bytes()).unwrap();
+    let told = told(&records).concat();
+    assert!(!told.contains("hello"), "{told}");
+}
+
+#[test]
 fn a_mention_of_a_message_keeps_its_link() {
     let mention = json!({"type": "message_mention", "channel_id": "C1", "message_ts": "2.000100"});
     let mut labelled = mention.clone();
