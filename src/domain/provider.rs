@@ -69,7 +69,7 @@ impl<T: Into<String>> From<T> for Rejection {
     }
 }
 
-/// The result of a [`SignOn`](super::content::login::SignOn).
+/// The result of a [`SignOn`](crate::protocol::content::login::SignOn).
 #[derive(Clone, Debug)]
 pub(crate) enum Verdict {
     /// The browser goes to `url`, and returns with `state`.

@@ -46,7 +46,7 @@ impl Token {
         self.0
     }
 
-    /// The token of a [webhook](super::webhook) that has this secret and `salt`.
+    /// The token of a [webhook](crate::protocol::content::webhook) that has this secret and `salt`.
     pub(crate) fn salted(&self, salt: &[u8; 16]) -> Self {
         Self(digest("webhook", &[self.0, *salt].concat()))
     }

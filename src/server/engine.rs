@@ -179,7 +179,7 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
         true
     }
 
-    /// Whether `session` may use `room_id` without joining it: see [`visits`](crate::protocol::content::Accepts::visits).
+    /// Whether `session` may use `room_id` without joining it: see [`visits`](crate::protocol::content::Wishes::visits).
     fn may_visit(&self, _core: &Core, _session: &str, _room_id: &str) -> bool {
         false
     }

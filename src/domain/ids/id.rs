@@ -120,7 +120,7 @@ id! {
 }
 
 id! {
-    /// The id of a room, such as `lobby`, or of a [conversation](super::conversation), such as `alice+bob`. Empty for no room.
+    /// The id of a room, such as `lobby`, or of a [conversation](super::conversation()), such as `alice+bob`. Empty for no room.
     RoomId
 }
 

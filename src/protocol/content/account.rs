@@ -1,6 +1,6 @@
 //! Contents about accounts, their tokens, and the access lists of rooms.
 //!
-//! For examples see [`crate::protocol::wire`].
+//! For examples see `docs/reference/messages.md`.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,6 +1,6 @@
 //! Contents of messages between servers about cluster membership (designs `sequencer` and `raft`).
 //!
-//! For examples see [`crate::protocol::wire`]. Messages about the log are in [`raft_content`](crate::protocol::content::raft).
+//! For examples see `docs/reference/messages.md`. Messages about the log are in [`raft_content`](crate::protocol::content::raft).
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! Messages between an operator and the servers about cluster membership.
 //!
-//! For examples see [`crate::protocol::wire`].
+//! For examples see `docs/reference/messages.md`.
 
 use serde::{Deserialize, Serialize};
 

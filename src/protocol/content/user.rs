@@ -8,7 +8,7 @@ use crate::domain::ids::NodeId;
 use crate::domain::{RoomId, UserId};
 use crate::protocol::OptIn;
 
-/// What a server reads of CLIENT_JOIN beside [`ClientJoin`](super::ClientJoin): [`Accepts`], and the other fields.
+/// What a server reads of CLIENT_JOIN beside [`ClientJoin`](super::ClientJoin).
 /// A field of the wrong type counts as absent.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]

@@ -1,4 +1,4 @@
-//! The effect of an entry whose content does not fit its type. It is part of the data format: see [`change`](super::change).
+//! The effect of an entry whose content does not fit its type. It is part of the data format: see [`change`](crate::protocol::entry::change).
 
 use super::rooms::old_lists;
 use super::{Denial, Effect, ReplicatedStorage};

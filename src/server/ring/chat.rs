@@ -257,7 +257,7 @@ fn with_gap<'a>(position: &'a VectorClock, gap: Option<&VectorClock>) -> Cow<'a,
     position
 }
 
-/// The fields of an ACK other than the id of the CHAT. They are those of [`Message`](crate::protocol::Message).
+/// The fields of an ACK other than the id of the CHAT. They are those of [`Message`].
 #[derive(Serialize)]
 struct Acknowledged<'a> {
     #[serde(rename = "type")]

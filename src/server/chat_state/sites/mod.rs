@@ -96,7 +96,7 @@ pub(crate) struct Sites {
     /// because another person may have got the name after the backup. Only under the rules of version 0.8.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     lacks_names: bool,
-    /// Whether all sites run version 0.5, whose rules apply from then on. See [`Turn::Epoch`].
+    /// Whether all sites run version 0.5, whose rules apply from then on. See [`Turn::Epoch`](crate::protocol::sites::directory::Turn::Epoch).
     #[serde(default, rename = "is_upgraded", skip_serializing_if = "std::ops::Not::not")]
     has_rules_0_5: bool,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -1,4 +1,4 @@
-//! LOGIN: how an account logs in. Requests that need the identity provider go on to [`sign_on`].
+//! LOGIN: how an account logs in. Requests that need the identity provider go on to [`mod@sign_on`].
 
 use url::Url;
 

@@ -1,4 +1,4 @@
-//! PIN and MARK: an account marks a message for its room, which is told as of an [edit], or something for itself.
+//! PIN and MARK: an account marks a message for its room, which is told as of an [edit](super::edit), or something for itself.
 
 use super::follow::must_name_own_room;
 use super::{Core, Handled, LogEngine, must_have_account};

@@ -1,4 +1,4 @@
-//! REACT: a user adds an emoji to a message, or takes it back. Members are told as of an [edit].
+//! REACT: a user adds an emoji to a message, or takes it back. Members are told as of an [edit](super::edit).
 
 use super::{Core, Handled, LogEngine};
 use crate::domain::emoji::{UNKNOWN, as_reaction};
