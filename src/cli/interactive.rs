@@ -358,14 +358,9 @@ impl TerminalClient {
     fn manage(&self, words: &str) -> Result<(), String> {
         let order = user::typed(words)?;
         if let AccountContent::Add { name, .. } = &order.request
-            && let Ok(home) = self.home()
+            && self.home().is_ok_and(|home| home.groups.contains_key(name.as_str()))
         {
-            if home.groups.contains_key(name.as_str()) {
-                say!("* {}", user::naming::hides_group(name));
-            }
-            if self.was_removed(name) {
-                say!("* {}", user::naming::follows_removed(name));
-            }
+            say!("* {}", user::naming::hides_group(name));
         }
         order.lines_for(&self.client).iter().for_each(|line| say!("* {line}"));
         if order.is_restricted {

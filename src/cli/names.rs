@@ -52,10 +52,10 @@ pub(super) fn is_group(name: &Name, servers: &Servers) -> Result<bool, StartErro
     Ok(found.unwrap_or_default().found.iter().any(|meaning| meaning.ids == [name.as_str()]))
 }
 
-/// Whether the last account with this name was removed.
-pub(super) fn was_removed(name: &Name, servers: &Servers) -> Result<bool, StartError> {
+/// A user name like `name` for a new account, if an account has or had `name`.
+pub(super) fn free_name(name: &Name, servers: &Servers) -> Result<Option<Name>, StartError> {
     let found = resolve(Resolve::one(Sought::Person, name, Prefer::Id), servers)?;
-    Ok(found.unwrap_or_default().found.iter().any(|meaning| meaning.was_removed))
+    Ok(found.unwrap_or_default().found.pop().and_then(|meaning| meaning.free_name))
 }
 
 /// The answer to an operator's `question`. `None` if it is refused.

@@ -91,11 +91,11 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
         AccountCommand::Add { name, options, .. } => choose_names(name, options.clone(), &servers)?,
         _ => None,
     };
-    let warnings = name_warnings(&what, &servers)?;
+    let warning = name_warning(&what, &servers)?;
     if let AccountCommand::Add { name, options: AddOptions { webhook: Some(room), .. }, .. } = what
     {
         webhook::add(&name, room, &servers, operator(&args.connect), args.page_url)?;
-        name_account(naming, &warnings, &servers);
+        name_account(naming, warning, &servers);
         return Ok(Outcome::Done);
     }
     let new_password = |name: &Name| new_verifier(name, args.new_password_file.as_deref());
@@ -122,7 +122,7 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
         what = AccountCommand::Token { name, lasts_ms: None };
     }
     let Order { request, token, .. } = execute(what)?;
-    name_account(naming, &warnings, &servers);
+    name_account(naming, warning, &servers);
     if let Some(email) = args.mail
         && let AccountContent::Add { name, .. } | AccountContent::Reset { name, .. } = &request
     {
@@ -201,21 +201,19 @@ pub(super) fn invite(
     Ok(token.and_then(|(code, _)| link_of(&request, &code, || page)).unwrap_or_default())
 }
 
-/// A warning for each meaning that the name of a new account has already.
-fn name_warnings(
+/// The warning for a new account that has the name of a group.
+fn name_warning(
     what: &AccountCommand<AddOptions>,
     servers: &Servers,
-) -> Result<Vec<String>, StartError> {
-    let AccountCommand::Add { name, .. } = what else { return Ok(Vec::new()) };
-    let group = names::is_group(name, servers)?.then(|| naming::hides_group(name));
-    let removed = names::was_removed(name, servers)?.then(|| naming::follows_removed(name));
-    Ok(group.into_iter().chain(removed).collect())
+) -> Result<Option<String>, StartError> {
+    let AccountCommand::Add { name, .. } = what else { return Ok(None) };
+    Ok(names::is_group(name, servers)?.then(|| naming::hides_group(name)))
 }
 
-/// Gives a new account its display name, if it gets one, and prints the `warnings` about its user name.
-fn name_account(naming: Option<Naming>, warnings: &[String], servers: &Servers) {
-    for warning in warnings {
-        warn(warning);
+/// Gives a new account its display name, if it gets one, and prints the `warning` about its user name.
+fn name_account(naming: Option<Naming>, warning: Option<String>, servers: &Servers) {
+    if let Some(warning) = warning {
+        warn(&warning);
     }
     if let Some(naming) = naming
         && let Err(error) = servers.ask(|address, tls| set_display_name(address, &naming, tls))
@@ -251,15 +249,12 @@ fn choose_names(
     if let Some(chosen) = add.user_name {
         *name = chosen;
     }
-    if is_full_name || is_chosen {
-        let accounts = accounts(servers)?.accounts;
-        let is_taken = |name: &str| accounts.iter().any(|account| account.name == name);
-        if is_taken(name) {
-            let other = naming::another(name, is_taken);
-            return Err(StartError::Other(format!(
-                "the user name {name} is taken; for another person, add --user-name {other}"
-            )));
-        }
+    if (is_full_name || is_chosen)
+        && let Some(other) = names::free_name(name, servers)?
+    {
+        return Err(StartError::Other(format!(
+            "the user name {name} is taken; for another person, add --user-name {other}"
+        )));
     }
     if is_full_name && !is_chosen {
         note!("The user name of {} is {name}; --user-name chooses another.", visible(&add.typed));

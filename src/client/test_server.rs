@@ -307,8 +307,12 @@ fn answer_kept(
             let (told, past) = (asked.after.unwrap_or(0), room.messages.iter().filter(since));
             let rest: Vec<Message> = past.skip(told as usize).map(stored).collect();
             let next = (rest.len() > 2).then_some(told + 2);
-            let page =
-                HistoryPage { messages: rest.into_iter().take(2).collect(), next, starts: None };
+            let page = HistoryPage {
+                earlier: None,
+                messages: rest.into_iter().take(2).collect(),
+                next,
+                starts: None,
+            };
             let answer = Envelope::typed("HISTORY", "n1").with_id(&msg.message_id);
             conn.send(&answer.in_room(&msg.room_id).with_content(&page));
         }

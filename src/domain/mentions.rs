@@ -60,7 +60,7 @@ pub(crate) fn known_mentions(text: &str, is_known: impl Fn(&str) -> bool) -> Vec
 }
 
 /// The bytes of the display name that a text begins with, and its user unless several have it.
-type Shown<'a> = Option<(usize, Option<&'a UserId>)>;
+pub(crate) type Shown<'a> = Option<(usize, Option<&'a UserId>)>;
 
 /// The user names that `text` mentions, also by the display names that `shown` finds after an `@`.
 pub(crate) fn shown_mentions<'a>(
@@ -94,6 +94,11 @@ pub(crate) fn names_in(mentions: &[Mention]) -> Vec<UserId> {
     names
 }
 
+/// Whether `text` can have a mention at all.
+pub(crate) fn has_sign(text: &str) -> bool {
+    text.contains('@') || text.contains('＠')
+}
+
 /// `judge` tells whether a name counts, and whether it rules out a shorter one after the same `@`.
 fn find<'a>(
     text: &str,
@@ -102,7 +107,7 @@ fn find<'a>(
 ) -> Vec<Mention> {
     let found = RefCell::new(Vec::new());
     let text = &text[..text.floor_char_boundary(TEXT_BYTES_MAX)];
-    if text.contains('@') || text.contains('＠') {
+    if has_sign(text) {
         let is_known = |name: &str| {
             let (counts, is_final) = judge(name);
             if counts {

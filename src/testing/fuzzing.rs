@@ -208,7 +208,10 @@ pub fn sharing(data: &[u8]) {
     crate::storage::location::check(data);
     let (text, key) = (String::from_utf8_lossy(data), Key::new([7; 32]));
     crate::domain::shown_names::check(&text);
-    let marked = crate::domain::mentions::exact::with_marks(&text, &["ann"].into());
+    let marked = crate::domain::mentions::exact::with_marks(&text, |name| name == "ann");
+    let ann = crate::domain::UserId::from("ann");
+    let first_letter = |rest: &str| Some((rest.chars().next()?.len_utf8(), Some(&ann)));
+    let _ = crate::domain::mentions::exact::with_user_names(&text, |_| true, first_letter);
     let _ = crate::domain::mentions::exact::without_marks(&marked);
     for name in crate::domain::mentions::mentions(&text) {
         let shown = crate::domain::formatting::unformatted(&text).to_ascii_lowercase();

@@ -109,9 +109,8 @@ class Bots(unittest.TestCase):
             answered.result()
             self.assertEqual(bot.texts(self.servers[0], seen_in), ["shipped"])
         self.cluster.operate("user", "remove", "shipper")
-        Bot(self.cluster, "shipper")
         mika.heard()
-        self.assertNotIn("commands", mika.ask("HOME")["content"], "the next owner of the name has no command")
+        self.assertNotIn("commands", mika.ask("HOME")["content"], "a removed bot has no command")
 
     def test_the_terminal_gives_suggests_and_sends_a_command(self):
         bot, (keys, screen) = Bot(self.cluster, "cook"), pty.openpty()

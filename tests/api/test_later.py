@@ -123,8 +123,8 @@ class Later(unittest.TestCase):
         other.operate("import", "roundtable", archive)
         self.assertEqual(self.timers(), timers[1:])
         other.operate("user", "remove", "bob")
-        self.bob = Bot(other, "bob")
-        self.assertEqual((self.timers(), self.ann.ask(self.server, "GET", "groups")[1]), ([], {"groups": {"support": ["ann"]}}))
+        self.assertRaisesRegex(AssertionError, "bob-2 is free", Bot, other, "bob")
+        self.assertEqual(self.ann.ask(self.server, "GET", "groups")[1], {"groups": {"support": ["ann"]}})
 
     def test_a_poll_takes_votes_and_no_edits_in_the_terminal_and_survives_an_export(self):
         self.team()
@@ -184,7 +184,7 @@ class Later(unittest.TestCase):
         enter("/user add desk", "a group is called desk")
         self.cluster.operate("user", "add", "carl", "--invite")
         self.cluster.operate("user", "remove", "carl")
-        enter("/user add carl", "a removed account was called carl")
+        enter("/user add carl", "carl-2 is free")
         enter('/groups set support "Bob", @ann', "@support: ann, bob")
         enter("/later 2090-03-29 draft", "2090-03-29 09:00 UTC (to lobby: draft)")
         [timer] = self.ann.ask(self.server, "GET", "me/timers")[1]["timers"]

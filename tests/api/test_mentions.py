@@ -62,6 +62,11 @@ class Mentions(unittest.TestCase):
             pages = "".join(archive.read(name).decode() for name in archive.namelist() if name.endswith(".html"))
         self.assertIn(" power is off, @crew, see <code>@max log", pages)
 
+    def test_a_program_means_the_user_name(self):
+        for text, stored, meant in (("@max power failed", "@max\u200a power failed", "max"), ("@Max Power, look", "@u-4711, look", "u-4711")):
+            message = self.get(f"rooms/lobby/messages/{self.ann.post(self.server, 'lobby', text)}")
+            self.assertEqual((message["text"], message["mentions"]), (stored, [meant]))
+
     def test_an_edit_of_the_fetched_text_mentions_the_same_people(self):
         path = f"rooms/lobby/messages/{self.ann.post(self.server, 'lobby', MARKED)}"
         self.ann.ask(self.server, "PATCH", path, (self.get(path)["text"] + " (solved)").encode())
@@ -75,10 +80,10 @@ class Mentions(unittest.TestCase):
             return [texts.index(message["content"]) for message in reversed(search(query, typed)["messages"])]
 
         self.call("max", "Chloé Martin")
-        texts = ["🎉 @max please sign", "Martin signs", "`@max` is max", "@max Power is somebody else", "@u-4711 @max\u2005power"]
+        texts = ["🎉 @max please sign", "Martin signs", "`@max` is max", "@u-4711 is somebody else", "@u-4711 @max\u2005power"]
         for text in texts:
-            self.admin.say(text)
-        until("the index has all", lambda: found("4711") == [4])
+            self.admin.say(text.replace("@u-4711 is", "@Max Power is"))
+        until("the index has all", lambda: found("4711") == [3, 4])
         cases = {"chloe sign": [0], "Mart": [0, 1, 4], '"Chloé Martin please"': [0], '"Power Chloé"': [4], '"Martin Chloé"': [], '"Mart"': []}
         self.assertEqual({query: found(query) for query in cases}, cases)
         self.assertEqual(search("chloe sign")["marks"], [[[3, 6], [14, 18]]])

@@ -313,7 +313,7 @@ class ChosenNames(Case):
         self.paste(line)
         self.expect_field(line, "@jg", "@Anna Berg")
         self.page.press("." + ENTER)
-        self.arrives(f"{line}.")
+        self.arrives("@Jürgen, @Kim, @jg and @berg.")
 
     def test_a_guess_that_comes_after_enter_is_not_sent_unseen(self):
         page = self.page

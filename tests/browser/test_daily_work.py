@@ -52,7 +52,7 @@ class DailyWork(Case):
         page.until("only the messages of eve are gone", lambda: kept() == ["stays"])
         page.click("#admin .bar > :last-child")
         fill(page, "bot", full="Bob")
-        page.wait_for(".question", "A removed account was called @bob")
+        page.wait_for("form[name=bot]", "bob-2 is free")
 
     def test_a_bot_gets_a_token_and_a_new_one_after_the_last_is_revoked(self):
         def shown_token():
@@ -130,7 +130,8 @@ class DailyWork(Case):
         bob.ask("KICK", room_id="lobby", content={"user": "eve", "reason": "<b>noise</b>"})
         page.wait_for("#notice", "Bob Stone\u2069 removed you. \u2068<b>noise</b>")
 
-    def test_the_command_also_warns_of_a_removed_accounts_name(self):
+    def test_the_command_refuses_a_removed_accounts_name(self):
         self.servers.operate("user", "remove", "bob", "--yes")
-        self.assertIn("a removed account was called bob", self.servers.operate("user", "add", "bob", "--invite").stderr)
+        self.assertRaisesRegex(AssertionError, "bob-2 is free", self.servers.operate, "user", "add", "bob", "--invite")
+        self.assertRaisesRegex(AssertionError, "--user-name bob-2", self.servers.operate, "user", "add", "Bob Stone", "--user-name", "bob", "--invite")
         self.assertNotIn("removed", self.servers.operate("user", "add", "eve", "--invite").stderr)

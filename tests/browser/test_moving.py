@@ -110,10 +110,9 @@ class Moving(Case):
             self.assertEqual(contents(self.export(again)), contents(archive), seed)
             self.assertNotRegex(str(contents(archive)), "argon|sesame|withdrawn")
         cluster.operate("user", "remove", "kim")
-        cluster.add_user("kim", PASSWORD)
         again = self.imported()
         again.operate("import", "roundtable", self.export(cluster))
-        self.assertEqual([it["id"] for it in contents(self.export(again))["rooms"] if "kim" in it["id"]], ["kim-former+root"])
+        self.assertEqual([it["id"] for it in contents(self.export(again))["rooms"] if "kim" in it["id"]], ["kim+root"])
 
     def test_a_renamed_room_is_followed_and_skipped_messages_are_no_success(self):
         def export(name, second):

@@ -41,9 +41,20 @@ class Team(Case):
         self.page.click(".who header .icon:last-child")
         self.assertEqual(self.page.js("const field = document.querySelector('#field'), {value} = field; field.value = ''; return value"), text)
 
+    def test_an_old_mention_never_leads_to_a_newcomer(self):
+        self.post("hugo", "plans", "@Eve Adler, @anna lund and @otto")
+        self.servers.operate("user", "disable", "eve")
+        for name, shown in (("eve-2", "Eve Adler"), ("lund", "Anna Lund"), ("otto", "Otto")):
+            Bot(self.servers, name)
+            self.ask("mika", "PERSON", user=name, display_name=shown)
+        self.post("hugo", "plans", "@Anna Lund and @otto")
+        self.page.reload()
+        meant = "return [...document.querySelectorAll('#messages .at')].map(({dataset}) => dataset.person)"
+        self.page.until("only the new message means the newcomers", lambda: self.page.js(meant) == ["eve", "anna", "lund", "otto"])
+
     def test_what_is_shown_can_be_typed(self):
         page = self.page
-        self.post("hugo", "plans", "@anna berg and @李雷请看, `@Anna Berg`, @Kim Lee, @anna, @mika")
+        self.post("hugo", "plans", "@Anna berg and @李雷请看, `@Anna Berg`, @Kim Lee, @anna, @mika")
         page.until("the names are resolved", lambda: page.texts(".body .at") == ["@Anna Berg", "@李雷", "@Anna Kowalski", "@mika"])
         page.type("#field", "@Kim L")
         page.wait_for("#suggestions", "Kim Lee @kim-aKim Lee @kim-b")

@@ -24,6 +24,14 @@ LINKS = {
     "\x0312https://ci.example/run/5\x0f passed": "https://ci.example/run/5",
 }
 
+COUNT_RECEIVED = """window.received = 0;
+window.WebSocket = class extends WebSocket {
+  constructor(...given) {
+    super(...given);
+    this.addEventListener("message", ({ data }) => (received += data.length));
+  }
+};"""
+
 
 class Logins(Case):
     def setUp(self):
@@ -106,6 +114,21 @@ class Logins(Case):
         self.assertEqual(page.messages(), ["before", "This message was deleted."])
         page.click(".replies")
         page.wait_for("#thread .message:last-child", "reply 69")
+
+    def test_a_room_opens_without_its_replies_and_a_link_still_finds_one(self):
+        page = self.page
+        page.say("the root")
+        with Client(self.servers.servers[0], "alice", PASSWORD) as phone:
+            root = phone.ask("HISTORY", room_id="lobby", content={"last": 1})["content"]["messages"][0]["seq"]
+            for number in range(100):
+                phone.say(f"\x01TAGS +draft/reply={root}\x01reply {number} " + "long " * (5000 if number < 30 else 0))
+            reply = phone.ask("THREAD", room_id="lobby", content={"index": root})["content"]["messages"][1]["seq"]
+        page.devtools("Page.addScriptToEvaluateOnNewDocument", source=COUNT_RECEIVED)
+        page.reload()
+        page.wait_for(".replies", "100 replies")
+        self.assertLess(page.js("return received"), 100_000, "the first replies have 750 kB")
+        page.js("location.hash = arguments[0]", f"#lobby/{reply}")
+        page.wait_for("#thread .target", "reply 0")
 
     def test_nothing_that_was_missed_looks_read(self):
         page, url = self.page, self.servers.url()

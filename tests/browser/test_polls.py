@@ -28,6 +28,12 @@ class Polls(Case):
 
         self.page.until(f"the voters are {names}", lambda: shown() == names)
 
+    def test_a_question_is_shown_as_typed(self):
+        questions = ["> 50 guests?", "# of chairs?", "1. May or June?", "- or +?"]
+        for question in questions:
+            self.bob.say(f"\x01TAGS +roundtable/poll\x01📊 {question}\n{ONE} a\n{TWO} b\nTo vote, react to this poll with one number.")
+        self.page.until("all are shown", lambda: self.page.texts(".message:has(.poll) .body") == questions)
+
     def test_a_person_has_one_vote(self):
         page = self.page
         page.type("#field", f"/poll Which day?{ENTER}")

@@ -222,7 +222,8 @@ impl Pages<'_, '_> {
             }
             write!(out, r#"<p>📎 <a href="../{path}" download="{name}">{name}</a></p>"#)?;
         }
-        for it in &message.reactions {
+        let counted = message.poll.map(|poll| poll.counted(&message.text, &message.reactions));
+        for it in counted.as_ref().unwrap_or(&message.reactions) {
             let emoji =
                 contents.emoji(it.emoji.trim_matches(':')).unwrap_or_else(|| escaped(&it.emoji));
             write!(

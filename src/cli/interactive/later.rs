@@ -56,12 +56,6 @@ impl TerminalClient {
         self.answer_to(Request::Home(HomeRequest::default()))
     }
 
-    /// Whether the last account with this name is known to have been removed.
-    pub(super) fn was_removed(&self, name: &str) -> bool {
-        let answer = self.answer_to::<Resolved>(Resolve::one(Sought::Person, name, Prefer::Id));
-        answer.is_ok_and(|answer| answer.found.iter().any(|meaning| meaning.was_removed))
-    }
-
     fn purpose(&self, room_id: &str) -> String {
         if room_id.is_empty() {
             "reminder".into()

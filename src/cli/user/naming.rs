@@ -32,21 +32,6 @@ pub(in crate::cli) fn hides_group(name: &Name) -> String {
     )
 }
 
-/// The warning for an account that has the name of a removed one.
-pub(in crate::cli) fn follows_removed(name: &Name) -> String {
-    format!(
-        "a removed account was called {name}; its remaining messages, reactions and votes look like those of the new account"
-    )
-}
-
-/// `name` with the lowest number that makes it free.
-pub(super) fn another(name: &Name, is_taken: impl Fn(&str) -> bool) -> String {
-    // Leaves room for the number.
-    let start = name[..name.len().min(26)].trim_end_matches('-');
-    let mut numbered = (2..100_000).map(|number| format!("{start}-{number}"));
-    numbered.find(|other| !is_taken(other)).unwrap_or_default()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -66,7 +51,6 @@ mod tests {
         for text in ["", "...", "a\u{1b}[2J", "a\nb", &"é".repeat(101)] {
             assert!(user_name(text).is_err(), "{text:?}");
         }
-        let long = user_name(&"é".repeat(40)).unwrap();
-        assert_eq!(another(&long, |name| name.ends_with("-2")), format!("{}-3", "e".repeat(26)));
+        assert_eq!(user_name(&"é".repeat(40)).unwrap().as_str(), "e".repeat(32));
     }
 }

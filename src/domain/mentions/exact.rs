@@ -1,20 +1,25 @@
 //! Exact mentions: a user name that no display name can take away.
 //!
-//! `@max power supply failed` mentions Max Power, if somebody has that display name. A client that means the account `max` ends the name
+//! If a person types `@max power supply failed`, that mentions Max Power, if somebody has that display name. A client that means the account `max` ends the name
 //! with a narrow space. No display name has one, because its white space is stored as plain spaces. So all versions since 0.5 find the
 //! same account, and show a readable text.
 //!
-//! The leader [removes](without_marks) these marks unless they change whom the message mentions. The protocol, the HTTP API and JSON output carry the
+//! The leader [replaces](with_user_names) display names by exact mentions, because a display name can pass to somebody else.
+//! It [removes](without_marks) the marks unless they change whom the message mentions. The protocol, the HTTP API and JSON output carry the
 //! remaining marks, because released programs send such a text back. Everything else hands out the [`plain`] text.
 
 use std::borrow::Cow;
+
+use super::{NAMES_MAX, Shown, TEXT_BYTES_MAX};
+use crate::domain::markup::{AtomKind, atoms, atoms_with};
 
 /// Ends a user name, and stands for nothing: a hair space.
 pub(crate) const END: char = '\u{200a}';
 /// Ends a user name, and stands for a space: a four-per-em space.
 pub(crate) const SPACE: char = '\u{2005}';
 
-fn is_in_name(c: char) -> bool {
+/// Whether a typed user name can have `c`.
+pub(crate) fn is_in_name(c: char) -> bool {
     c.is_ascii_alphanumeric() || "-_".contains(c)
 }
 
@@ -51,18 +56,14 @@ pub(crate) fn plain(text: &str) -> Cow<'_, str> {
     without_marks(text).map_or(text.into(), Cow::Owned)
 }
 
-/// `text` in which each mention of one of `names` is exact.
-pub(crate) fn with_marks(text: &str, names: &std::collections::BTreeSet<&str>) -> String {
-    use crate::domain::markup::{AtomKind, atoms};
-    if names.is_empty() {
-        return text.into();
-    }
+/// `text` in which each mention of a name that `is_known` is exact.
+pub(crate) fn with_marks(text: &str, is_known: impl Fn(&str) -> bool) -> String {
     let (mut marked, mut done) = (String::with_capacity(text.len()), 0);
-    for atom in atoms(text, |typed| names.contains(typed)) {
+    for atom in atoms(text, &is_known) {
         // A user name has no capital, so `@Max Power` beside `@max` stays a display name.
         let typed = text[atom.whole.clone()].trim_start_matches(['@', '＠']);
         let is_marked = text[atom.whole.end..].starts_with([END, SPACE]);
-        if atom.kind == AtomKind::Name && names.contains(typed) && !is_marked {
+        if atom.kind == AtomKind::Name && is_known(typed) && !is_marked {
             marked.push_str(&text[done..atom.whole.end]);
             marked.push(END);
             done = atom.whole.end;
@@ -71,15 +72,36 @@ pub(crate) fn with_marks(text: &str, names: &std::collections::BTreeSet<&str>) -
     marked + &text[done..]
 }
 
+/// `text` with an exact mention in place of each display name that `shown` finds one user for. `None` if there is no such name.
+pub(crate) fn with_user_names<'a>(
+    text: &str,
+    is_known: impl Fn(&str) -> bool,
+    shown: impl Fn(&str) -> Shown<'a>,
+) -> Option<String> {
+    let (read, mut found) = (&text[..text.floor_char_boundary(TEXT_BYTES_MAX)], Vec::new());
+    atoms_with(read, is_known, |rest| {
+        let (bytes, user) = shown(rest)?;
+        found.extend(read.substr_range(&rest[..bytes]).zip(user));
+        Some(bytes)
+    });
+    let (mut exact, mut done) = (String::new(), 0);
+    for (name, user) in found.into_iter().take(NAMES_MAX) {
+        exact.extend([&text[done..name.start], user]);
+        exact.push(END);
+        done = name.end;
+    }
+    (done > 0).then(|| exact + &text[done..])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn a_listed_name_leaves_a_display_name_alone() {
-        let names = ["max"].into();
-        assert_eq!(with_marks("@max, ask @Max Power", &names), "@max\u{200a}, ask @Max Power");
-        assert_eq!(with_marks("@Max Power, `@max`", &names), "@Max Power, `@max`");
+        let names = |name: &str| name == "max";
+        assert_eq!(with_marks("@max, ask @Max Power", names), "@max\u{200a}, ask @Max Power");
+        assert_eq!(with_marks("@Max Power, `@max`", names), "@Max Power, `@max`");
     }
 
     #[test]

@@ -82,9 +82,10 @@ impl ApiError {
             }
             "TOO_LARGE" => (413, "Send less, or send a long text as a file."),
             "WRONG_MEDIA_TYPE" => (415, "Send the bytes themselves: curl --data-binary @FILE"),
-            "LIMIT_REACHED" | "TOO_MANY_ROOMS" => {
-                (429, "Stay below the limit, or ask the operator to raise it.")
-            }
+            "LIMIT_REACHED" | "TOO_MANY_ROOMS" => (
+                429,
+                "Stay below the limit. If the reason names a setting, the operator can raise that.",
+            ),
             "TOO_MANY_LOGINS" | "TOO_MANY_REQUESTS" => {
                 (429, "Wait, send fewer requests at once, and keep connections open.")
             }

@@ -1,5 +1,7 @@
 //! Exact mentions in a request, and the mentions that have missed somebody in its answer.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use super::bot::Bot;
@@ -17,7 +19,8 @@ const HEADER_BYTES_MAX: usize = 2000;
 pub(super) fn exact(text: &str, listed: &Value) -> String {
     let names = listed.as_array().into_iter().flatten().filter_map(Value::as_str);
     let names = names.map(|name| name.strip_prefix('@').unwrap_or(name));
-    with_marks(text, &names.filter(|name| Name::is_valid(name)).collect())
+    let names: BTreeSet<&str> = names.filter(|name| Name::is_valid(name)).collect();
+    if names.is_empty() { text.into() } else { with_marks(text, |name| names.contains(name)) }
 }
 
 impl Bot<'_, '_> {

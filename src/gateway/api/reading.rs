@@ -28,17 +28,19 @@ impl Bot<'_, '_> {
         self.fetch(Request::History(asked.clone()).in_room(room))
     }
 
-    /// Up to `limit` messages between two indexes, the oldest first, and whether there are more. Without `after` they are the last ones.
+    /// Up to `limit` messages between the indexes of `asked`, the oldest first, and whether there are more. Without `after` they are the
+    /// last ones.
     pub(super) fn messages(
         &mut self,
         room: &str,
-        (after, before): (Option<Index>, Option<Index>),
+        mut asked: HistoryRequest,
         limit: usize,
     ) -> Result<(VecDeque<Message>, bool), ApiError> {
-        let goes_back = after.is_none();
+        let goes_back = asked.after.is_none();
         // One more message shows whether there is another page.
         let last = goes_back.then_some(limit as u32 + 1);
-        let mut asked = HistoryRequest { since: 0, after, before, last };
+        asked.last = last;
+        let mut earlier = None;
         let (mut found, mut bytes, mut has_more) = (VecDeque::new(), 0, false);
         loop {
             let page = self.page(room, &asked)?;
@@ -49,12 +51,15 @@ impl Bot<'_, '_> {
                 bytes -= dropped.map_or(0, |it| it.content.text().len());
                 has_more = true;
             }
-            if page.next.is_none() || has_more && !goes_back {
-                break;
+            earlier = earlier.or(page.earlier);
+            if page.next.is_some() && (goes_back || !has_more) {
+                (asked.after, asked.last) = (page.next, None);
+            } else if found.is_empty() && earlier.is_some() {
+                (asked.after, asked.before, asked.last) = (None, earlier.take(), last);
+            } else {
+                return Ok((found, has_more || earlier.is_some()));
             }
-            (asked.after, asked.last) = (page.next, None);
         }
-        Ok((found, has_more))
     }
 
     /// The message at `index`.
@@ -110,7 +115,11 @@ pub(super) fn history(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
         return Err(ApiError::invalid(format!("limit must be from 1 to {LIMIT_MAX}")));
     }
     let (room, goes_back) = (bot.place(room)?, after.is_none());
-    let (found, has_more) = bot.messages(&room, (after, before), limit as usize)?;
+    let (found, has_more) = bot.messages(
+        &room,
+        HistoryRequest { after, before, ..HistoryRequest::default() },
+        limit as usize,
+    )?;
     let edge = if goes_back { found.front() } else { found.back() };
     Ok(json(200, &bot.list(&found, edge.and_then(|it| it.seq).filter(|_| has_more))).into())
 }

@@ -42,6 +42,9 @@ pub(crate) struct HistoryRequest {
     /// Only the last ones, at most this many.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last: Option<u32>,
+    /// Leaves out the replies that only their threads show. They do not count for `last`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_replies: bool,
 }
 
 /// HISTORY, the answer.
@@ -53,6 +56,9 @@ pub struct HistoryPage {
     /// Present if there are more messages: send it back as `after`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<u64>,
+    /// Present if the search for the `last` messages has ended early, among very many replies: send it back as `before` for more.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier: Option<u64>,
     /// Present if earlier messages are no longer stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub starts: Option<HistoryStart>,

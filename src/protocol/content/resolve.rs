@@ -2,12 +2,14 @@
 
 use serde::{Deserialize, Serialize};
 use std::borrow::Borrow;
+use std::collections::BTreeMap;
 
 use super::bots::{Moment, MomentRequest};
 use super::is_zero;
 use super::reach::ReachRequest;
 use crate::domain::ids::Name;
 use crate::domain::input::name::ID_MARK;
+use crate::domain::{Index, UserId};
 use crate::protocol::{Post, Request};
 
 /// What a text names.
@@ -85,9 +87,15 @@ pub(crate) struct Meaning {
     /// The length of a mention, in code points.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) chars: u64,
+    /// For a mention: the index of the entry that has made each account that the text can mean. An earlier message does not mean that account.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) joined: BTreeMap<UserId, Index>,
     /// In the answer for a single name, to an operator or an admin: whether a removed account had it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) was_removed: bool,
+    /// In that answer, if an account has or had this user name: a similar one for a new account.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) free_name: Option<Name>,
     /// In that answer to an operator: how many messages are stored under that name, at most. Also the answer to an admin's `messages_of`.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) messages: u64,

@@ -43,7 +43,7 @@ pub enum Code {
     NotAMember,
     /// Enter an existing room, or ask for a higher limit.
     TooManyRooms,
-    /// A limit in the server's settings is used up.
+    /// A limit is reached, which the reason names.
     LimitReached,
     /// Ask a moderator of the room to lift the ban.
     Banned,
@@ -218,6 +218,8 @@ pub(crate) enum Cause {
     RoomExists,
     /// A limit on the number of rooms is reached, so waiting does not help.
     TooManyRooms,
+    /// A limit that is fixed in the program is reached, so neither waiting nor an operator helps.
+    FixedLimit,
     /// The room is archived.
     Archived,
     /// The account logs in at another site.

@@ -200,15 +200,13 @@ impl Refusal {
 
     /// For a limit that `reason` names.
     pub(crate) fn limit(reason: impl Reason) -> Self {
-        let mut refusal = Self::new(Code::LimitReached, reason);
-        refusal.plain_reason = Some(refusal.reason.as_str().into());
-        refusal.reason.push_str("; ask the operator to raise the limit");
-        refusal
+        Self::new(Code::LimitReached, reason)
     }
 
     /// For a limit that an operator can raise with `setting`.
     pub(crate) fn limit_of(text: Sentence, setting: &str) -> Self {
-        let refusal = Self::limit(format!("{text} ({setting})"));
+        let refusal =
+            Self::limit(format!("{text} ({setting}); ask the operator to raise the limit"));
         Self { plain_reason: Some(text.to_string().into()), ..refusal }.saying(text)
     }
 

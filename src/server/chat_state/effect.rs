@@ -5,10 +5,12 @@ use super::marks::chosen::SAVED_MAX;
 use super::marks::timers::{TIMER_BYTES_MAX, TIMERS_MAX};
 use super::messages::pins::PINS_MAX;
 use super::messages::revisions::{EMOJI_MAX, REACTIONS_MAX};
+use super::people::accounts::TOKENS_MAX;
 use super::people::cards::PHOTO_BYTES_MAX;
 use super::people::groups::GROUPS_MAX;
 use super::people::organisation::INVITATIONS_MAX;
 use super::push::SUBSCRIPTIONS_MAX;
+use super::rooms::rules::RULES_MAX;
 use crate::domain::Index;
 use crate::domain::input::quantity::size_text;
 use crate::domain::sentence::{Sentence, text};
@@ -68,6 +70,7 @@ impl Denial {
             Self::NoTimer => Cause::NoTimer,
             Self::RoomExists => Cause::RoomExists,
             Self::TooManyRooms => Cause::TooManyRooms,
+            Self::TooManyDevices | Self::TooManyReactions => Cause::FixedLimit,
             _ => Cause::Other,
         }
     }
@@ -110,7 +113,8 @@ impl Denial {
             }
             Self::NoToken => Refusal::no_change(text!("the account has no such token")),
             Self::TooManyTokens => Refusal::no_change(text!(
-                "the account has too many tokens; revoke some of them first"
+                "an account has at most {limit} tokens; revoke some of them first",
+                limit = TOKENS_MAX
             )),
             Self::TooManyDevices => Refusal::limit(text!(
                 "at most {count} devices of an account get pushes",
@@ -125,9 +129,10 @@ impl Denial {
                 "an account follows at most {count} rooms",
                 count = FOLLOWED_MAX
             )),
-            Self::TooManyRules => {
-                Refusal::no_change(text!("the room has too many rules; remove some of them first"))
-            }
+            Self::TooManyRules => Refusal::no_change(text!(
+                "a room has at most {limit} rules, such as bans; remove some of them first",
+                limit = RULES_MAX
+            )),
             Self::Banned => Refusal::banned(room_id),
             Self::InviteNeeded => Refusal::invite_needed(room_id),
             Self::KeyNeeded => Refusal::room_key_needed(room_id),

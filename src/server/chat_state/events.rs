@@ -135,12 +135,18 @@ impl<'a> Overview<'a> {
         let stored = messages.details(room_id, index)?;
         let details = stored.to_update();
         let is_known = |user: &str| self.0.rights().may_know_user(reader, user);
+        // The text cannot mean somebody who has joined later, unless it was edited.
+        let has_joined = |user: &str| {
+            people
+                .account(user)
+                .is_some_and(|account| account.since < index || stored.edited_ms.is_some())
+        };
         let display_names = RefCell::new(BTreeMap::new());
         let typed = each_mention(
             said.post().text(),
-            |name| people.has_account(name) || people.group(name).is_some(),
+            |name| has_joined(name) || people.group(name).is_some(),
             |rest| {
-                let (name, users) = people.shown_at(rest)?;
+                let (name, users) = people.known_at(rest, has_joined)?;
                 let user = (users.len() == 1).then(|| users[0]).filter(|user| is_known(user));
                 if users.iter().any(|user| is_known(user)) {
                     display_names.borrow_mut().insert(name.to_string(), user.cloned());

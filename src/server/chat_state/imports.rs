@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files::Files;
 use super::messages::details::Details;
+use super::people::former::RemovedAccounts;
 use super::rooms::members::Rank;
 use super::rooms::membership::MemberChange;
 use super::store::{MessageStore, Needs, Read};
@@ -99,6 +100,11 @@ impl Imports {
     /// Whether the account that the entry `since` has made is that of an imported person or bot.
     pub(crate) fn has_account(&self, since: Index) -> bool {
         self.people.values().any(|it| it.1 == since)
+    }
+
+    /// Whether the person with this `source` was imported before.
+    pub(crate) fn has_person(&self, source: &str) -> bool {
+        self.people.contains_key(source)
     }
 
     /// The name of the room `source`.
@@ -418,19 +424,17 @@ impl Overview<'_> {
         let accounts = self.0.people.accounts().iter().map(|(name, account)| {
             Fact::Account(name.into(), !account.is_disabled && !account.has_owner())
         });
-        let erased = self
-            .0
-            .people
-            .removed()
-            .erasures
-            .iter()
-            .map(|it| Fact::Account(it.user.to_string(), false));
+        let RemovedAccounts { former, erasures, .. } = self.0.people.removed();
+        let erased =
+            erasures.iter().map(|erasure| &erasure.user).filter(|name| !former.contains_key(*name));
+        let retired = former.keys().filter(|name| self.0.people.is_retired(name));
+        let removed = retired.chain(erased).map(|name| Fact::Account(name.into(), false));
         let rooms =
             self.0.rooms().chain(self.0.rooms.access().keys()).filter(|it| partners(it).is_none());
         let people = self.0.imports.people.keys();
         let imported = self.0.imports.rooms.iter();
         accounts
-            .chain(erased)
+            .chain(removed)
             .chain(rooms.map(|name| Fact::Room(name.into(), false)))
             .chain(people.map(|it| {
                 Fact::ImportedPerson(

@@ -165,8 +165,7 @@ impl People {
 
     /// The display name with which `text` begins, after an `@`, and the accounts that have it.
     pub(crate) fn shown_at<'a>(&self, text: &'a str) -> Option<(&'a str, Vec<&UserId>)> {
-        let name =
-            self.shown().leading(text, |it| self.has_account(it) || self.group(it).is_some())?;
+        let name = self.shown().leading(text, |name| self.can_be_mentioned(name))?;
         Some((name, self.shown_as(name)))
     }
 

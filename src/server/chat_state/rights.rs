@@ -202,8 +202,8 @@ impl<'a> Rights<'a> {
     /// Whether `user` may see that `other` is online. A conversation outlasts a removed account, but tells a restricted guest nothing
     /// about who uses that name now.
     pub(crate) fn may_see_online(self, user: &str, other: &str) -> bool {
-        let is_removed = || self.people.knows_account(other) && !self.people.has_account(other);
-        !self.people.is_restricted(user) || self.may_know_user(user, other) && !is_removed()
+        !self.people.is_restricted(user)
+            || self.may_know_user(user, other) && !self.people.is_retired(other)
     }
 
     /// Whether `room_id` is a conversation in which `user` has no part.

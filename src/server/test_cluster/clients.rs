@@ -51,6 +51,18 @@ impl TestCluster {
         assert_eq!(self.manage(id, &add), ["ACCOUNT"], "{name}");
     }
 
+    /// Creates an account with the name of a removed one, as version 0.9 could.
+    pub(in crate::server) fn namesake(&mut self, leader: &str, name: &str, password: &str) {
+        self.step(&leader.into(), |node, step| {
+            let (engine, _) = node.parts::<crate::server::replicated_log::LogEngine>().unwrap();
+            engine
+                .appender()
+                .append_change(add_account(name, password, Role::Member), step)
+                .unwrap();
+        });
+        self.advance(300);
+    }
+
     /// Opens a client connection to the server `id`.
     pub(in crate::server) fn connect(&mut self, id: &str) -> End {
         let end = (NodeId::from(id), self.new_conn());

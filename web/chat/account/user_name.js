@@ -7,7 +7,7 @@ import { t } from "../text/language.js";
 
 const PROPOSAL_MS = 2000;
 const DISPLAY_NAME_BYTES_MAX = 200;
-export const NAME_MAX = 32;
+const NAME_MAX = 32;
 
 /** Whether `text` has letters whose reading depends on the language: 山田 is Yamada or Shantian, and Arabic omits its vowels. @param {string} text */
 export const hasSeveralReadings = (text) => /[\p{sc=Han}\p{sc=Arabic}\p{sc=Hebrew}\p{sc=Syriac}]/u.test(text);

@@ -3,7 +3,7 @@
 import { chatUrl } from "../model/chat_url.js";
 import { displayNameForm } from "../account/account.js";
 import { mayTakeName } from "./admin_names.js";
-import { NAME_MAX, NameFields, saveRealName } from "../account/user_name.js";
+import { NameFields, saveRealName } from "../account/user_name.js";
 import { deliveryLine, invitationPart } from "../account/mail.js";
 import { button, choice, confirmed, copyForm, form, hint, labelled } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
@@ -41,12 +41,10 @@ const roleOf = (person) => (person.restricted ? "restricted" : person.role);
 // The fields of ACCOUNT for a key of ROLES.
 const fieldsOf = (role) => (role === "restricted" ? { role: "guest", restricted: true } : { role, restricted: undefined });
 
-// `name`, with a number if it is taken.
+// `name`, with a number if an account has or had it.
 async function unused(admin, name) {
-  const taken = new Set((name ? await admin.accountsFrom(name).catch(() => []) : []).map((one) => one.name));
-  let free = name;
-  for (let number = 2; taken.has(free); number += 1) free = `${name.slice(0, NAME_MAX - `-${number}`.length)}-${number}`;
-  return free;
+  const answer = name ? await admin.ask("RESOLVE", { of: "person", names: [name] }).catch(() => undefined) : undefined;
+  return answer?.found[0].free_name ?? name;
 }
 
 // An admin who has lost a link may invite the same person again. A second account would make that name ambiguous in mentions.

@@ -73,7 +73,9 @@ export class Jump {
 
   // Shows `room` at the message with the index `seq`.
   to(room, seq) {
-    if (!room.isCatchingUp && room.reaches(seq)) {
+    // A room lacks the replies of its history, and an excerpt has them.
+    const isLoaded = room.detailsOf(seq) || room.messages.some((message) => message.seq === seq);
+    if (!room.isCatchingUp && room.reaches(seq) && isLoaded) {
       this.#show(room, seq);
       return;
     }

@@ -18,6 +18,7 @@ import { PollView } from "./poll_view.js";
 import { pollIn } from "./polls.js";
 import { chat } from "../model/state.js";
 import { knowledgeFor, markWords, showMessage } from "./words.js";
+import { SEPARATOR } from "../text/marks.js";
 import { isolated } from "../text/text.js";
 import { clockTime, fullTime } from "../text/times.js";
 
@@ -26,6 +27,8 @@ const TEXT_MAX = 3000;
 // How many users a reaction and a thread name.
 const REACTORS_MAX = 20;
 const REPLIERS_MAX = 3;
+// The servers remember this many of the people who have replied.
+const PARTICIPANTS_MAX = 100;
 
 /** @param {number} at @returns {object} the properties of a `time` element */
 export const labelsOf = (at) => ({ title: fullTime(at), textContent: clockTime(at), dateTime: new Date(at).toISOString() });
@@ -148,11 +151,13 @@ export class MessageView {
       body.replaceChildren(callView(call, message.at));
       return;
     }
-    const words = this.#poll?.poll.question ?? (this.#cards.quotation ? commentOf(text, message.files ?? room.detailsOf(message.seq)?.files) : wordsOf(text));
+    // After a separator, a question cannot begin a quote, a list or a heading.
+    const question = this.#poll && SEPARATOR + this.#poll.poll.question;
+    const words = question ?? (this.#cards.quotation ? commentOf(text, message.files ?? room.detailsOf(message.seq)?.files) : wordsOf(text));
     const [controls, hadFocus] = [room.detailsOf(message.seq)?.controls, body.querySelector(".controls :focus")];
     this.#controls = controls && (this.#controls ?? new Controls({ room: room.id, index: message.seq, me: room.me }));
     if (controls) this.#controls.show(body, words, controls, this.#length);
-    else showMessage(body, text, words, room.me, this.#length);
+    else showMessage(body, text, words, room.me, this.#length, room.detailsOf(message.seq)?.edited_ms ? Infinity : message.seq);
     if (hadFocus && !body.contains(document.activeElement)) node.focus({ preventScroll: true });
     markWords(body, this.#found);
     const isWhole = withoutStyles(words).length <= this.#length;
@@ -258,7 +263,9 @@ export class MessageView {
     this.link ??= element("button", { type: "button", className: "replies", onclick: () => this.hooks.reply(this.message) });
     const news = unread ? [element("span", { className: "badge" }, tn("{{count}} new", "{{count}} new", { count: unread })), " "] : [];
     const count = tn("{{count}} reply", "{{count}} replies", { count: replies });
-    this.link.replaceChildren(element("span", {}, count), " ", ...news, element("small", {}, listed(repliers, REPLIERS_MAX)));
+    const mayBeMore = repliers.length >= PARTICIPANTS_MAX && replies > repliers.length;
+    const names = mayBeMore ? t("at least {{number}} people", { number: repliers.length }) : listed(repliers, REPLIERS_MAX);
+    this.link.replaceChildren(element("span", {}, count), " ", ...news, element("small", {}, names));
     return this.link;
   }
 }

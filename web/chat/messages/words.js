@@ -65,13 +65,25 @@ function removeMentionMarks(body) {
   }
 }
 
-/** Fills `body` with about the first `length` characters of `words`. @param {HTMLElement} body @param {string} words @param {string} me @param {number} length */
-export function showWords(body, words, me, length) {
+/**
+ * Fills `body` with about the first `length` characters of `words`.
+ * @param {HTMLElement} body @param {string} words @param {string} me @param {number} length
+ * @param {number} [index] of their message: they mention nobody who has joined later
+ */
+export function showWords(body, words, me, length, index = Infinity) {
   // A text that is full of signs must not flood the servers with questions.
   const asked = new Set();
   const mayAsk = (/** @type {string} */ name) => asked.has(name) || (asked.size < ASKED_MAX && asked.add(name));
   const roomOf = (/** @type {string} */ name) => roomNamed(name, Boolean(mayAsk(name))) || (chat.rooms.has(name) ? name : undefined);
-  body.replaceChildren(...formatted(words, me, length, (name) => home.groups.has(name) || people.knows(name), roomOf, (rest) => (mayAsk(rest) ? shownNames.get(rest) : undefined)));
+  const newcomers = new Set();
+  const shownAt = (/** @type {string} */ rest) => {
+    const meaning = mayAsk(rest) ? shownNames.get(rest) : undefined;
+    for (const [user, joined] of Object.entries(meaning?.joined ?? {})) if (Number(joined) > index) newcomers.add(user);
+    const ids = meaning?.ids.filter((user) => !newcomers.has(user)) ?? [];
+    return ids.length > 0 ? { ...meaning, ids } : undefined;
+  };
+  body.replaceChildren(...formatted(words, me, length, (name) => home.groups.has(name) || people.knows(name), roomOf, shownAt));
+  for (const mention of /** @type {NodeListOf<HTMLElement>} */ (body.querySelectorAll(".at"))) if (newcomers.has(mention.dataset.name)) mention.replaceWith(...mention.childNodes);
   if (/[\u2005\u200a]/.test(words)) removeMentionMarks(body);
   body.classList.toggle("large", isOnlyEmoji(words));
   translateAuthors(body, mayAsk);
@@ -92,12 +104,12 @@ export function showWords(body, words, me, length) {
 
 /**
  * As `showWords`, for the `words` of the message `text`. A notice is translated, and its translation is not read as Markdown.
- * @param {HTMLElement} body @param {string} text @param {string} words @param {string} me @param {number} length
+ * @param {HTMLElement} body @param {string} text @param {string} words @param {string} me @param {number} length @param {number} [index]
  */
-export function showMessage(body, text, words, me, length) {
+export function showMessage(body, text, words, me, length, index = Infinity) {
   const notice = words === "" ? undefined : noticeOf(text);
   const target = notice ? element("bdi") : body;
-  showWords(target, notice?.words ?? words, me, length);
+  showWords(target, notice?.words ?? words, me, length, index);
   // A topic notifies nobody, so its names stay as they were typed.
   if (topicOf(text) !== undefined) for (const name of /** @type {NodeListOf<HTMLElement>} */ (target.querySelectorAll(".at"))) name.replaceWith(name.title || name.textContent || "");
   if (notice) body.replaceChildren(...notice.around(target));

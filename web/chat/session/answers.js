@@ -4,10 +4,16 @@
 const listIn = (content, field) => (Array.isArray(content[field]) ? content[field] : []);
 
 export const READERS = {
-  history({ room, asked, messages }, content) {
+  history(question, content) {
+    const { room, asked, messages } = question;
     messages.push(...listIn(content, "messages"));
+    question.earlier ??= content.earlier;
     if (content.next) return { next: { type: "HISTORY", room_id: room, content: { ...asked, after: content.next } } };
-    return { event: { room, messages, asked: asked.last } };
+    // The server has stopped among very many replies, so fewer messages than were asked for do not mean that the room begins here.
+    const { earlier } = question;
+    if (!earlier || messages.length > 0) return { event: { room, messages, asked: earlier ? messages.length : asked.last } };
+    Object.assign(question, { earlier: undefined, asked: { ...asked, before: earlier } });
+    return { next: { type: "HISTORY", room_id: room, content: question.asked } };
   },
   own({ rooms }, content) {
     rooms.push(...listIn(content, "rooms"));

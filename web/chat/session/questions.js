@@ -6,11 +6,11 @@
 export const status = (room, after) => [{ type: "STATUS", room_id: room, content: after ? { after } : undefined }, { kind: "status", room }];
 
 /**
- * The last `last` messages of a room or a conversation, or those before the index `before`. Not in the design `ring`.
+ * The last `last` messages of a room or a conversation, or those before the index `before`, without the replies of threads. Not in the design `ring`.
  * @param {string} room @param {number} last @param {number} [before] @returns {Question}
  */
 export function history(room, last, before) {
-  const content = { last, before };
+  const content = { last, before, without_replies: true };
   return [{ type: "HISTORY", room_id: room, content }, { kind: "history", room, asked: content, messages: [] }];
 }
 

@@ -1,6 +1,6 @@
 // New accounts begin in the default rooms. This adds the accounts that exist already.
 
-import { ask } from "../model/state.js";
+import { ask, chat } from "../model/state.js";
 import { t, tn } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { confirmed } from "../widgets/dialog.js";
@@ -38,5 +38,7 @@ export async function offerToAll({ id, title }) {
   } catch (/** @type {any} */ error) {
     warn(t("Not everybody was added: {{reason}}.", { reason: error.reason }));
   }
+  // The servers do not report the new members of a large room.
+  chat.roster?.refresher.soon();
   return true;
 }

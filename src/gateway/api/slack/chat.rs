@@ -174,7 +174,11 @@ pub(super) fn replace(
     message: BotMessage,
 ) -> Outcome<()> {
     let (text, panel) = (message.text_of_edit(), message.panel);
-    if method.read(room, index)?.0.sender_id != method.ids.own {
+    let (former, _) = method.read(room, index)?;
+    if former.post().poll().is_some() {
+        return Err(Failure::new("cant_update_message", "a poll cannot be edited"));
+    }
+    if former.sender_id != method.ids.own {
         return Err(Failure::new(
             "cant_update_message",
             "only the sender of a message can edit it",
@@ -242,8 +246,10 @@ pub(super) fn react(method: &mut Method, remove: bool) -> Outcome<Value> {
         ));
     }
     let request = Request::React(React { index, emoji, remove }).in_room(room);
-    method.bot.ask(request).map_err(|error| {
-        if error.cause() == Cause::UnknownEmoji { unknown() } else { error.into() }
+    method.bot.ask(request).map_err(|error| match error.cause() {
+        Cause::UnknownEmoji => unknown(),
+        Cause::FixedLimit => Failure::new("too_many_reactions", error.reason()),
+        _ => error.into(),
     })?;
     Ok(json!({}))
 }

@@ -53,6 +53,10 @@ impl From<ApiError> for Failure {
     fn from(error: ApiError) -> Self {
         let word = match (error.code(), error.status()) {
             (_, 401) => "invalid_auth",
+            // Slack's libraries repeat a request that is rate limited.
+            (_, 429) if matches!(error.cause(), Cause::FixedLimit | Cause::TooManyRooms) => {
+                "restricted_action"
+            }
             (_, 429) => "ratelimited",
             (_, 503 | 507) => "service_unavailable",
             ("WAITING", _) => "request_timeout",

@@ -13,7 +13,7 @@ use crate::protocol::content::resolve::ResolveRequest;
 use crate::protocol::content::{HistoryPage, HistoryRequest, ThreadRequest, Update};
 use crate::protocol::{Message, Request};
 
-/// How many pages of the server one request reads. A room may have long runs of replies, which a history leaves out.
+/// How many pages of the server one request reads. Messages outside of its period can fill them.
 const PAGES_MAX: usize = 20;
 /// The texts of an answer end after this many bytes.
 const TEXTS_BYTES_MAX: usize = 4 << 20;
@@ -118,14 +118,14 @@ pub(super) fn of_channel(method: &mut Method) -> Outcome<Value> {
     };
     let (mut messages, mut bytes) = (Vec::new(), 0);
     for _ in 0..PAGES_MAX {
-        let (page, has_more) = method.bot.messages(&room, (None, before), limit.max(20))?;
+        let asked = HistoryRequest { before, without_replies: true, ..HistoryRequest::default() };
+        let (page, has_more) = method.bot.messages(&room, asked, limit.max(20))?;
         for msg in page.iter().rev() {
             let details = method.details_of(msg);
             if msg.seq < Some(first) {
                 return Ok(answer(messages, None));
             }
-            if period.contains(moment_in(&details)) && (details.thread.is_none() || details.in_room)
-            {
+            if period.contains(moment_in(&details)) {
                 if messages.len() >= limit || bytes >= TEXTS_BYTES_MAX {
                     return Ok(answer(messages, before));
                 }

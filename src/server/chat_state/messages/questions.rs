@@ -6,7 +6,7 @@ use crate::domain::{Index, RoomId};
 use crate::protocol::Message;
 use crate::protocol::content::bots::Moment;
 use crate::protocol::content::{HistoryRequest, HistoryStart};
-use crate::server::chat_state::store::{Key, MessageStore, Read, Seek};
+use crate::server::chat_state::store::{Item, Key, MessageStore, Read, Seek};
 
 impl MessageStorage {
     /// The interface alone.  
@@ -114,20 +114,38 @@ impl MessageStorage {
         Some(HistoryStart { after, until: self.forgotten_ms() })
     }
 
-    /// Like [`page`](MessageStore::page), for the answer to `asked`, and only after the index `least`.
+    /// The index at which the last `count` messages of `room_id` before the index `before` begin, without the replies that only their
+    /// threads show. Also returns whether the search has ended early, because it reads only a few blocks.
+    pub(crate) fn last_without_replies(
+        &self,
+        room_id: &str,
+        count: usize,
+        before: Index,
+    ) -> Read<(Index, bool)> {
+        self.ask(room_id, |room| room.last_without_replies(count, before))
+    }
+
+    /// Like [`page`](MessageStore::page), for the answer to `asked`, and only after the index `least`. Returns the answer's
+    /// [`earlier`](crate::protocol::content::HistoryPage::earlier).
     pub(crate) fn history_page(
         &self,
         room_id: &str,
         asked: &HistoryRequest,
         least: Index,
         mut take: impl FnMut(Index, Option<Message>) -> bool,
-    ) -> Read<()> {
+    ) -> Read<Option<Index>> {
         let (history, before) = (self.history(), asked.before.unwrap_or(Index::MAX));
-        let last = asked.last.map(|count| Seek::Last { count: count as usize, before });
-        let first = last.map_or(Ok(None), |last| history.seek(room_id, last))?;
+        let (first, has_ended_early) = match asked.last.map(|count| count as usize) {
+            Some(count) if asked.without_replies => {
+                self.last_without_replies(room_id, count, before)?
+            }
+            Some(count) => {
+                (history.seek(room_id, Seek::Last { count, before })?.map_or(0, Item::seq), false)
+            }
+            None => (0, false),
+        };
         let earlier = history.last_before(room_id, asked.since)?;
-        let after =
-            asked.after.unwrap_or(0).max(first.map_or(0, |first| first.seq() - 1)).max(least);
+        let after = asked.after.unwrap_or(0).max(first.saturating_sub(1)).max(least);
         let mut goes_on = true;
         for ahead in self.times.stamped_ahead(asked.since, after..earlier) {
             self.page(room_id, ahead.start, |seq, said| {
@@ -137,7 +155,10 @@ impl MessageStorage {
                 goes_on && seq < ahead.end
             })?;
         }
-        if goes_on { self.page(room_id, after.max(earlier), take) } else { Ok(()) }
+        if goes_on {
+            self.page(room_id, after.max(earlier), take)?;
+        }
+        Ok((has_ended_early && first > least.max(earlier)).then_some(first))
     }
 
     /// The same without waiting.

@@ -21,7 +21,7 @@ pub(crate) const EMOJI_MAX: usize = 50;
 /// The most reactions of a message.
 pub(crate) const REACTIONS_MAX: usize = 1000;
 /// The most replies of a thread.
-const REPLIES_MAX: usize = 5000;
+pub(crate) const REPLIES_MAX: usize = 5000;
 /// A root remembers this many users who have replied, and as many who were mentioned.
 const PARTICIPANTS_MAX: usize = 100;
 
@@ -62,6 +62,13 @@ impl MessageStorage {
     pub(crate) fn must_have_target(&self, room_id: &str, index: Index) -> Read<()> {
         let root = self.details(room_id, index)?.thread;
         root.map_or(Ok(()), |root| self.details(room_id, root).map(drop))
+    }
+
+    /// Whether the thread of the message at `index` takes no more replies.
+    pub(crate) fn has_full_thread(&self, room_id: &str, index: Index) -> Read<bool> {
+        let details = self.details(room_id, index)?;
+        let root = details.thread.map_or(Ok(details), |root| self.details(room_id, root))?;
+        Ok(root.replies.len() >= REPLIES_MAX)
     }
 
     /// The UPDATE with the details of the message or tombstone at `index`. `None` if it has none to tell.

@@ -40,7 +40,7 @@ mod webhooks;
 mod withdrawn;
 
 /// The most tokens of an account. Those that have expired do not count.
-const TOKENS_MAX: usize = 100;
+pub(crate) const TOKENS_MAX: usize = 100;
 
 impl KnownToken {
     fn new(token: NewToken, invites: bool, now_ms: u64) -> Self {

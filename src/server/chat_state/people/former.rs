@@ -1,7 +1,10 @@
 //! Removed accounts: which entries were theirs, and how their reactions are erased.
 //!
-//! A person may ask for an export or an erasure long after the account was removed, and others may have had the name before and since. So
-//! the state remembers the last account of each name. All this begins with the [UPGRADE](crate::server::chat_state::upgrade).
+//! The name of a removed account is *retired*: no other account gets it. Servers check that before they append an entry, because the rules of
+//! version 0.9 still apply one that reuses a name. Guests, and accounts in older data, can share a name with a removed account.
+//!
+//! A person may ask for an export or an erasure long after the account was removed. So the state remembers the last account of each name.
+//! All this begins with the [UPGRADE](crate::server::chat_state::upgrade).
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -9,8 +12,11 @@ use serde::{Deserialize, Serialize};
 
 use super::People;
 use crate::domain::hash::hash_of;
+use crate::domain::ids::Name;
 use crate::domain::provider::Subject;
+use crate::domain::sentence::text;
 use crate::domain::{Index, UserId};
+use crate::protocol::{Code, Refusal};
 use crate::server::chat_state::rooms::old_lists;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
 use crate::server::chat_state::upgrade::RulesVersion::V0_4;
@@ -67,6 +73,34 @@ impl People {
     /// Whether `name` is known to have or have had an account.
     pub(crate) fn knows_account(&self, name: &str) -> bool {
         self.has_account(name) || self.removed.former.contains_key(name)
+    }
+
+    /// Whether `name` belongs to an account that was removed.
+    pub(crate) fn is_retired(&self, name: &str) -> bool {
+        !self.has_account(name) && self.removed.former.contains_key(name)
+    }
+
+    /// `name` with the lowest number that a newcomer can have.
+    pub(crate) fn free_name(&self, name: &Name) -> Name {
+        // Leaves room for the number.
+        let start = name[..name.len().min(24)].trim_end_matches('-');
+        let mut numbered =
+            (2..=u32::MAX).map(|number| Name::resembling(&format!("{start}-{number}")));
+        numbered.find(|other| self.is_for_newcomers(other)).expect("fewer names are known")
+    }
+
+    /// Refuses a new account with a retired `name`, and proposes a free one.
+    pub(crate) fn must_not_be_retired(&self, name: &Name) -> Result<(), Refusal> {
+        if !self.is_retired(name) {
+            return Ok(());
+        }
+        let free = self.free_name(name);
+        let text = text!(
+            "a removed account had the name {name}, and no name is used twice; {free} is free",
+            name,
+            free
+        );
+        Err(Refusal::new(Code::InvalidName, text))
     }
 
     /// Whether `subject` has no account, because that was removed.

@@ -27,7 +27,7 @@ pub(super) mod membership;
 mod modes;
 pub(super) mod old_lists;
 pub(super) mod removals;
-mod rules;
+pub(super) mod rules;
 
 pub(crate) use super::marks::notes::ALL_ROOMS;
 

@@ -11,7 +11,7 @@ use crate::protocol::content::{Role, Rule, matches_mask};
 use crate::server::chat_state::{Denial, Rights};
 
 /// The most rules of a room.
-const RULES_MAX: usize = 200;
+pub(crate) const RULES_MAX: usize = 200;
 
 /// The most users of a room whose [`Verdicts`] are kept.
 const VERDICTS_MAX: usize = 256;

@@ -131,11 +131,27 @@ fn way_opened_by(change: &AccountContent) -> Option<(WayIn, &Name)> {
 }
 
 fn append(engine: &LogEngine, entry: &mut Message, change: &mut Change) -> bool {
-    if engine.is_outdated(entry) {
+    if engine.is_outdated(entry) || takes_retired_name(engine, change) {
         // It changes nothing then, and tells its server so.
         (entry.content, *change) = (Content::empty(RecordType::Account), Change::OutdatedAccount);
     }
     true
+}
+
+/// Leader: whether `change` may make an account with a retired name. The client's server may not have applied the removal yet.
+fn takes_retired_name(engine: &LogEngine, change: &Change) -> bool {
+    use AccountContent as A;
+    let Change::Account(
+        AccountEntry { change: A::Add { name, .. }, .. }
+        | AccountEntry { change: A::Token { name, .. }, webhook: Some(_), .. },
+    ) = change
+    else {
+        return false;
+    };
+    let removes = |entry: &Entry| matches!(entry.change(), Change::Account(AccountEntry { change: A::Remove { name: removed } | A::Erase { name: removed }, .. }) if removed == name);
+    let mut unapplied = engine.storage.applied() + 1..=engine.log.last();
+    engine.storage.people.is_retired(name)
+        || unapplied.any(|seq| engine.log.log().read(seq).is_some_and(|entry| removes(&entry)))
 }
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
@@ -224,6 +240,9 @@ fn check_change(
         && matches!(login, NewLogin::Verifier(verifier) if !is_verifier(verifier))
     {
         return Err(Refusal::invalid("the verifier is not an Argon2id hash of the usual cost"));
+    }
+    if let AccountContent::Add { name, .. } = change {
+        storage.people.must_not_be_retired(name)?;
     }
     let ClientLimits { accounts_max, rooms_max, .. } = core.config.limits;
     match change {

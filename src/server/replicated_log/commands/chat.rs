@@ -1,11 +1,13 @@
 //! CHAT: a message to a room, or a private message. The core has checked it already.
 
+use super::mentions::{as_meant, with_fixed_mentions};
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, Step, Urgency};
 use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::sentence::text;
 use crate::protocol::stamped_chat::push_entry;
-use crate::protocol::{Change, Chat, Message, Post, RecordType, Refusal};
+use crate::protocol::{Cause, Change, Chat, Message, Post, RecordType, Refusal};
+use crate::server::chat_state::messages::revisions::REPLIES_MAX;
 use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
 use crate::server::planted;
@@ -16,20 +18,10 @@ pub(super) const HANDLER: Handler =
     Handler { urgency: Urgency::Grouped, append, is_certain: true, tell, ..PLAIN };
 
 fn append(engine: &LogEngine, entry: &mut Message, _: &mut Change) -> bool {
-    if let Some(plain) = without_needless_marks(engine, entry.post()) {
-        entry.content = plain.into();
+    if let Some(fixed) = with_fixed_mentions(engine, &entry.sender_id, entry.post()) {
+        entry.content = fixed.into();
     }
     !engine.storage.people.has_stored(entry)
-}
-
-/// Leader: `post` with plain spaces after its [exact mentions](crate::domain::mentions::exact), if no display name can take them away.
-pub(super) fn without_needless_marks(engine: &LogEngine, post: &Post) -> Option<Post> {
-    let plain = engine.storage.people.without_needless_marks(post)?;
-    let mut unapplied = engine.storage.applied() + 1..=engine.log.last();
-    let sets_name = |index| {
-        engine.log.log().read(index).is_none_or(|entry| entry.record_type() == RecordType::Person)
-    };
-    (!unapplied.any(sets_name)).then_some(plain)
 }
 
 impl LogEngine {
@@ -61,14 +53,20 @@ impl LogEngine {
             self.check_private(core, session, &entry)?;
         }
         self.may_forward(session)?;
-        let post = Post::from(chat.text);
+        let post = as_meant(self, core, (conn, &entry.sender_id), Post::from(chat.text));
         files::must_have_files(self, &entry, &post)?;
         post.quote().transpose().map_err(Refusal::invalid)?;
         post.panel().transpose().map_err(Refusal::invalid)?;
         let post = link_previews::with_usable_card(self, (session, &entry.sender_id), post)?;
         if let Some(index) = post.reply_to() {
-            let found = self.storage.messages.must_have_target(room_id, index);
-            found.map_err(|_| self.blocks.wait_on(conn))?;
+            let is_full = self.storage.messages.has_full_thread(room_id, index);
+            if is_full.map_err(|_| self.blocks.wait_on(conn))? {
+                let text = text!(
+                    "a thread has at most {limit} replies; start a new one",
+                    limit = REPLIES_MAX
+                );
+                return Err(Refusal::limit(text).because(Cause::FixedLimit));
+            }
             // IRC clients put any id into this tag, so only the reply of an API is refused.
             if is_visitor(core, conn) && self.storage.messages.message(room_id, index) == Ok(None) {
                 return Err(Denial::NoMessage(index).of(&entry));

@@ -1,5 +1,6 @@
 //! EDIT: the sender of a message replaces its text. Whether it is the sender is decided when the entry is applied.
 
+use super::mentions::{as_meant, with_fixed_mentions};
 use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN};
 use crate::domain::Index;
 use crate::domain::sentence::text;
@@ -39,6 +40,8 @@ pub(super) fn request(
         let text = text!("a poll cannot be edited; delete it, and start another one");
         return Err(Refusal::invalid(text));
     }
+    edit.text =
+        as_meant(engine, core, (request.conn, request.user), edit.text.into()).source().into();
     engine.change_message(core, request, edit.index, &edit)
 }
 
@@ -50,9 +53,10 @@ fn is_own_poll(engine: &LogEngine, request: Incoming, index: Index) -> bool {
 
 fn append(engine: &LogEngine, entry: &mut Message, change: &mut Change) -> bool {
     if let Change::Edit(edit) = change
-        && let Some(plain) = super::chat::without_needless_marks(engine, &edit.text.as_str().into())
+        && let Some(fixed) =
+            with_fixed_mentions(engine, &entry.sender_id, &edit.text.as_str().into())
     {
-        edit.text = plain.source().into();
+        edit.text = fixed.source().into();
         *entry = Message::clone(entry).with_content(edit);
     }
     true

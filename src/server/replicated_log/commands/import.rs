@@ -91,6 +91,13 @@ pub(super) fn request(
     };
     engine.may_forward(session)?;
     engine.check_items(core, msg, &items)?;
+    for item in &items {
+        if let ImportItem::Person(person) = item
+            && !engine.storage.imports.has_person(&person.source)
+        {
+            engine.storage.people.must_not_be_retired(&person.name)?;
+        }
+    }
     for (at, item) in items.into_iter().enumerate() {
         let id = &msg.message_id;
         let id = if at == last { id.clone() } else { format!("{id}.{at}") };

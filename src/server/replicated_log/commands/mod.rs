@@ -41,6 +41,7 @@ pub(super) mod kick;
 mod login;
 mod mark;
 pub(super) mod member;
+pub(super) mod mentions;
 mod mode;
 pub(super) mod organisation;
 pub(super) mod own_login;

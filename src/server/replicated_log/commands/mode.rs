@@ -1,9 +1,9 @@
 //! MODE: a moderator changes the rules of a room.
 
 use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, notice_of};
+use crate::domain::sentence::text;
 use crate::protocol::content::{Mode, ModeChange, Rule};
 use crate::protocol::{Body, Change, Event, Refusal};
-use crate::server::chat_state::Denial;
 use crate::server::core::Incoming;
 use crate::server::core::limits::SHORT_BYTES;
 
@@ -33,7 +33,8 @@ pub(super) fn request(
     if matches!(mode.change, ModeChange::Moderator(_))
         && engine.storage.moderators(&msg.room_id).nth(MODERATORS_MAX - 1).is_some()
     {
-        return Err(Denial::TooManyRules.of(msg));
+        let text = text!("a room has at most {limit} moderators", limit = MODERATORS_MAX);
+        return Err(Refusal::no_change(text));
     }
     engine.change_room(core, request, &mode)
 }

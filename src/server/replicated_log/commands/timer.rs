@@ -1,10 +1,12 @@
 //! TIMER: an account sets, changes, cancels or lists its timers. Its clients learn of a change as of one of their rooms.
 
+use super::mentions::as_meant;
 use super::{Core, Denial, Handled, LogEngine, must_have_account};
 use crate::domain::ids::partner;
 use crate::domain::sentence::text;
 use crate::domain::timestamp::is_jump;
 use crate::protocol::checks::check_id;
+use crate::protocol::content::timer::Timer;
 use crate::protocol::content::timer::{NextTimes, Purpose, TimerList, TimerRequest};
 use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::repeating::times_after;
@@ -37,15 +39,18 @@ pub(super) fn request(
             return Err(Refusal::invalid(text));
         }
     }
-    if let TimerRequest::Set(timer) = &mut asked
-        && let Some(preview) = timer.link_preview.take()
-    {
-        preview.check().map_err(Refusal::invalid)?;
-        timer.link_preview =
-            storage.people.has_link_previews().then(|| preview.with_picture(None).into());
-    }
     if let TimerRequest::Set(timer) = &mut asked {
         timer.notice = None;
+        if let Some(preview) = timer.link_preview.take() {
+            preview.check().map_err(Refusal::invalid)?;
+            timer.link_preview =
+                storage.people.has_link_previews().then(|| preview.with_picture(None).into());
+        }
+    }
+    if let TimerRequest::Set(Timer { text, .. }) | TimerRequest::Change { text: Some(text), .. } =
+        &mut asked
+    {
+        *text = as_meant(engine, core, (conn, user), text.as_str().into()).source().into();
     }
     let room_id = match &asked {
         TimerRequest::Set(timer) if timer.what == Purpose::Message => Some(&msg.room_id),

@@ -137,6 +137,9 @@ pub(crate) fn registers(
         && storage.account(&msg.sender_id).is_none()
         && !storage.is_erasing(&msg.sender_id)
         && storage.count_accounts() < core.config.limits.accounts_max;
+    if registers && let Ok(name) = msg.sender_id.parse() {
+        storage.people.must_not_be_retired(&name)?;
+    }
     match password_refusal(password) {
         Some(fault) if registers => Err(Refusal::invalid(fault)),
         _ => Ok(registers),

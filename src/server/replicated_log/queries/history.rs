@@ -7,11 +7,14 @@ use crate::protocol::content::{HistoryPage, HistoryRequest};
 use crate::protocol::stamped_chat::as_shown;
 use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::ReplicatedStorage;
+use crate::server::chat_state::store::MessageStore;
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::notices::send_messages;
 
 /// Maximum bytes of messages in one page of history, because others wait while it is made.
 pub(super) const PAGE_BYTES: usize = 32 * 1024;
+/// A page that leaves replies out ends when it has read this many bytes of text.
+const SKIPPED_BYTES_MAX: usize = 8 * PAGE_BYTES;
 /// Maximum entries read for one page. Deleted messages count, too.
 const PAGE_PLACES: usize = 1000;
 /// The work of decompressing a block of old messages, in microseconds.
@@ -47,7 +50,7 @@ pub(crate) fn request(
 
     engine.must_be_current(session, msg)?;
     let (mut page, mut bytes, mut indexes) = (HistoryPage::default(), 0, Vec::new());
-    let (before, mut read) = (asked.before.unwrap_or(Index::MAX), 0);
+    let (before, mut read, mut places, mut last) = (asked.before.unwrap_or(Index::MAX), 0, 0, 0);
     // Not what an earlier owner of the name has said.
     let since = match msg.room_id.partners() {
         Some(_) => engine.storage.reads_since(session).unwrap_or(Index::MAX),
@@ -58,10 +61,21 @@ pub(crate) fn request(
         if seq >= before {
             return false;
         }
-        if bytes >= PAGE_BYTES || indexes.len() >= PAGE_PLACES {
+        if bytes >= PAGE_BYTES
+            || places >= PAGE_PLACES
+            || read >= SKIPPED_BYTES_MAX && places > indexes.len()
+        {
             // There is at least one more.
-            page.next = indexes.last().copied();
+            page.next = Some(last);
             return false;
+        }
+        (places, last) = (places + 1, seq);
+        // The block of this row is being read, so it is in memory.
+        let details = || engine.storage.messages.details(&msg.room_id, seq);
+        if asked.without_replies
+            && details().is_ok_and(|details| details.only_in_thread().is_some())
+        {
+            return true;
         }
         indexes.push(seq);
         let Some(said) = said else { return true };
@@ -69,7 +83,7 @@ pub(crate) fn request(
         page.messages.push(as_shown(&said));
         true
     });
-    paged.map_err(|_| engine.wait_as_current(request))?;
+    page.earlier = paged.map_err(|_| engine.wait_as_current(request))?;
     let start = engine.storage.messages.history_start([&msg.room_id], since);
     page.starts = start.filter(|start| asked.after.is_none() && start.until >= asked.since);
     let answer = request.answer(core, Event::History(page)).in_room(&msg.room_id);
@@ -78,7 +92,7 @@ pub(crate) fn request(
         .map_err(|_| engine.wait_as_current(request))?;
     core.charge_bytes(conn, bytes.max(read).saturating_sub(PAGE_BYTES), step);
     // Reading deleted messages costs work as well, and so does decompressing old ones.
-    core.charge_told(conn, indexes.len(), step);
+    core.charge_told(conn, places, step);
     core.charge(conn, UNPACK_WORK, step);
     Ok(())
 }

@@ -4,6 +4,7 @@ use super::{Core, Engine, Handled, Incoming, LogEngine, Reader};
 
 use crate::domain::ids::{Name, partners};
 use crate::domain::input::name::ID_MARK;
+use crate::domain::mentions::exact;
 use crate::domain::sentence::text;
 use crate::domain::shown_names::key_of;
 use crate::protocol::content::Role;
@@ -52,12 +53,13 @@ pub(crate) fn request(
     }
     let mut found: Vec<_> =
         names.iter().map(|name| meaning(engine, core, request, (of, name), prefer)).collect();
-    if let ([name], [only]) = (&names[..], &mut found[..])
-        && only.ids.is_empty()
+    let people = &engine.storage.people;
+    if let ([name], [only], Sought::Person) = (&names[..], &mut found[..], of)
+        && (session.is_empty() || people.must_be(Role::Admin, session).is_ok())
     {
-        let people = &engine.storage.people;
-        let manages = session.is_empty() || people.must_be(Role::Admin, session).is_ok();
-        only.was_removed = of == Sought::Person && manages && people.knows_account(name);
+        only.was_removed = only.ids.is_empty() && people.is_retired(name);
+        let taken = name.parse::<Name>().ok().filter(|name| people.knows_account(name));
+        only.free_name = taken.map(|name| people.free_name(&name));
     }
     if let ([name], [only], Sought::Person, "") = (&names[..], &mut found[..], of, session) {
         let user = only.ids.first().unwrap_or(name);
@@ -133,7 +135,14 @@ pub(crate) fn meaning(
     let is_other_title = |id: &String| {
         *id == key_of(name.trim().trim_start_matches('#')) && storage.rooms.is_title_of_other(id)
     };
+    let word =
+        name.split(|c: char| !exact::is_in_name(c)).next().unwrap_or_default().to_ascii_lowercase();
+    let meant = ids.iter().map(String::as_str).chain([&*word, word.trim_end_matches(['-', '_'])]);
+    let joined = meant
+        .filter(|user| of == Sought::Mention && knows_user(user))
+        .filter_map(|user| Some((user.into(), storage.account(user)?.since)));
     Meaning {
+        joined: joined.collect(),
         is_other_title: (of, prefer) == (Sought::Room, Prefer::Neither)
             && ids.iter().any(is_other_title),
         chars: if ids.is_empty() { 0 } else { shown.chars().count() as u64 },

@@ -5,6 +5,7 @@ use crate::domain::ids::{partner, partners};
 use crate::protocol::content::reach::{Reach, Why};
 use crate::protocol::{Event, Post};
 use crate::server::chat_state::Denial;
+use crate::server::replicated_log::commands::mentions::as_meant;
 
 pub(super) fn request(
     engine: &LogEngine,
@@ -18,6 +19,7 @@ pub(super) fn request(
     if is_of_others || !storage.may_read(session, room_id) {
         return Err(Denial::NO_READER.of(msg));
     }
+    let post = as_meant(engine, core, (conn, user), post.clone());
     let text = post.text();
     // A guest may not list the accounts.
     let has_account = storage.is_logged_in(session, user);

@@ -297,7 +297,7 @@ fn an_erased_account_leaves_all_sites_and_its_name_stays_taken() {
         world
             .order(1, "ACCOUNT", orders_for("bob", "member")[0].clone())
             .to_string()
-            .contains("never use a name again")
+            .contains("no name is used twice")
     );
 }
 

@@ -19,6 +19,9 @@ const OWN_PARTS_MAX: usize = 4;
 /// How many parts are read to count imported messages. In later parts, replies and own messages are counted too.
 const IMPORTED_PARTS_MAX: usize = 4;
 
+/// A search for the last messages without replies ends when it has read this many bytes. The cache must hold them all.
+const SEARCHED_BYTES_MAX: usize = 512 * 1024;
+
 impl Room {
     /// The positions of the parts with an entry after the index `after`.
     fn parts_after(&self, after: Index) -> impl DoubleEndedIterator<Item = usize> {
@@ -87,6 +90,44 @@ impl Room {
             }
         }
         self.seek(Seek::Entry { after: 0 })
+    }
+
+    /// See [`MessageStorage::last_without_replies`](super::super::MessageStorage::last_without_replies).
+    pub(in super::super) fn last_without_replies(
+        &self,
+        mut count: usize,
+        before: Index,
+    ) -> Read<(Index, bool)> {
+        let is_earlier = |at: &usize| self.head(*at).messages > 0 && self.head(*at).first < before;
+        let (mut first, mut bytes) = (before, 0);
+        for at in (0..=self.part_after(before)).rev().filter(is_earlier) {
+            let head = self.head(at);
+            if count == 0 || bytes >= SEARCHED_BYTES_MAX {
+                return Ok((first, count > 0));
+            }
+            if head.amount().quiet == 0 && head.last < before && (head.messages as usize) < count {
+                (first, count) = (head.first, count - head.messages as usize);
+                continue;
+            }
+            let rows = self.rows(at)?;
+            let earlier = rows.iter_from(0).take_while(|row| row.seq < before);
+            let shown =
+                earlier.filter(|row| entry_of(row).is_message() && !self.is_only_in_thread(row));
+            let shown: Vec<Index> = shown.map(|row| row.seq).collect();
+            if let Some(skipped) = shown.len().checked_sub(count) {
+                return Ok((shown[skipped], false));
+            }
+            (first, count, bytes) = (head.first, count - shown.len(), bytes + rows.bytes());
+        }
+        Ok((if count == 0 { first } else { 0 }, false))
+    }
+
+    /// Whether `row` is a reply that its room does not show.
+    fn is_only_in_thread(&self, row: &Row) -> bool {
+        Details::are_quiet(row.details)
+            && Details::of_bytes(row.details)
+                .only_in_thread()
+                .is_some_and(|root| root > self.forgotten)
     }
 
     /// See [`MessageStore::would_discard`](super::super::MessageStore::would_discard).

@@ -138,7 +138,7 @@ fn an_export_and_an_erasure_skip_the_reactions_of_other_owners_of_the_name() {
     let [old, shared] = ["old", "shared"].map(|text| team.say(alice, "lobby", text));
     react(&mut team, earlier, &[(old, "🎉"), (shared, "🎉")]);
     team.cluster.manage("n1", &remove);
-    team.cluster.account("n1", "bob", "sesame");
+    team.cluster.namesake("n3", "bob", "sesame");
     let (erased, new) = (team.bob_with("erased"), team.say(alice, "lobby", "new"));
     react(&mut team, &erased, &[(shared, "👀"), (shared, "🚀"), (new, "👀")]);
     team.cluster.manage("n1", &remove);
@@ -180,4 +180,64 @@ fn the_erasure_of_a_name_without_a_known_account_removes_all_its_reactions() {
             .reactions
             .is_empty()
     );
+}
+
+#[test]
+fn no_new_account_gets_the_name_of_a_removed_one() {
+    let mut team = Team::new();
+    let operator = team.cluster.connect("n1");
+    team.done(&operator, "SETTINGS", "", json!({"values": {"registration": "open"}}));
+    let alice = team.users[0].clone();
+    team.cluster.account("n1", "bob-2", "sesame");
+    team.done(&alice, "ACCOUNT", "", json!({"kind": "remove", "name": "bob"}));
+    team.erase("carol");
+    let token = json!({"id": crate::domain::Token::new([7; 16]).id()});
+    for (name, free) in [("bob", "bob-3"), ("carol", "carol-2")] {
+        let hook = json!({"kind": "token", "name": name, "token": token, "webhook": {"room": "lobby", "salt": token["id"]}});
+        for change in [json!(add_account(name, "sesame", Role::Member)), hook] {
+            let refusal = &team.answer(&alice, "ACCOUNT", "", change)["content"];
+            assert!(
+                refusal["reason"].as_str().unwrap().ends_with(&format!("{free} is free")),
+                "{refusal}"
+            );
+        }
+        let asked = json!({"of": "person", "names": [name]});
+        assert_eq!(team.done(&alice, "RESOLVE", "", asked)["found"][0]["free_name"], free);
+        let stranger = team.cluster.connect("n2");
+        assert_eq!(
+            team.log_in(&stranger, name, json!({"password": "open sesame"})),
+            ["ERROR INVALID_NAME"]
+        );
+        assert_eq!(
+            team.import(json!([{"person": {"source": "e", "name": name, "role": "member"}}])),
+            "INVALID_NAME"
+        );
+        assert!(team.state().account(name).is_none());
+    }
+    let free = team.state().people.free_name(&"e".repeat(32).parse().unwrap());
+    assert_eq!(free.as_str(), "e".repeat(24) + "-2");
+}
+
+#[test]
+fn a_server_that_has_not_applied_a_removal_cannot_give_out_its_name() {
+    let mut team = Team::new();
+    team.cluster.stall("n3", "n2", true);
+    team.cluster.manage("n1", &AccountContent::Remove { name: "carol".parse().unwrap() });
+    assert!(team.cluster.node("n2").log_engine().unwrap().storage.account("carol").is_some());
+    team.cluster.manage("n2", &add_account("carol", "another person", Role::Member));
+    team.cluster.stall("n3", "n2", false);
+    team.cluster.advance(1000);
+    assert!(team.state().account("carol").is_none());
+}
+
+#[test]
+fn an_archive_keeps_apart_two_owners_of_a_name_in_old_data() {
+    let mut team = Team::new();
+    let index = team.say(&team.users[1].clone(), "alice+bob", "of the first bob");
+    team.cluster.manage("n1", &AccountContent::Remove { name: "bob".parse().unwrap() });
+    team.cluster.namesake("n3", "bob", "sesame");
+    let archived = crate::server::chat_state::archive::Archivist(team.state())
+        .message_at("alice+bob", index)
+        .unwrap();
+    assert_eq!((&*archived.by, &*archived.room), ("bob~former", "alice+bob~former"));
 }

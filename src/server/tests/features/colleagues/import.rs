@@ -7,7 +7,7 @@ const OLD_MS: u64 = 1000;
 
 impl Team {
     /// The type of the first answer to an operator's `items` at `n1`, or its code.
-    fn import(&mut self, items: Value) -> Value {
+    pub(super) fn import(&mut self, items: Value) -> Value {
         let operator = self.cluster.connect("n1");
         let told = self.send(&operator, "IMPORT", "", json!({ "items": items }));
         let first = told.iter().find(|it| it["type"] != "HEARTBEAT").unwrap();
@@ -100,7 +100,7 @@ fn only_an_operator_imports_and_nobody_gets_the_history_of_a_namesake() {
 
     let name = "bob".parse().unwrap();
     team.cluster.manage("n1", &crate::protocol::content::AccountContent::Remove { name });
-    team.cluster.account("n1", "bob", "another person");
+    team.cluster.namesake("n3", "bob", "another person");
     let secret =
         json!({"post": {"room": "1", "key": [OLD_MS, 0, 0], "by": "dana", "text": "secret"}});
     assert_eq!(team.import(json!([secret])), "CHANGE_REFUSED");

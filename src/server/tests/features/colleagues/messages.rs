@@ -181,3 +181,43 @@ fn typing_reaches_the_others_in_the_room_without_an_entry() {
     assert_eq!(team.take(&carol), [in_lobby]);
     assert_eq!(entries(&team.cluster, "n3").len(), before);
 }
+
+#[test]
+fn a_history_without_replies_has_the_last_messages_of_the_room() {
+    let mut team = Team::with_cache(8 << 20);
+    let alice = team.users[0].clone();
+    let [first, root] = ["first", "root"].map(|text| team.say(&alice, "lobby", text));
+    team.reply(&alice, "lobby", root, "only in the thread");
+    let also = team.say(
+        &alice,
+        "lobby",
+        &format!("\u{1}TAGS +draft/reply={root};+roundtable/in-room\u{1}also"),
+    );
+    for _ in 0..14 {
+        team.reply(&alice, "lobby", root, &"long ".repeat(10_000));
+    }
+    team.cluster.advance(1200);
+    for (last, expected) in [(1, &[also][..]), (2, &[root, also]), (50, &[first, root, also])] {
+        let (mut asked, mut found, mut searches) =
+            (json!({"last": last, "without_replies": true}), Vec::new(), 1);
+        loop {
+            let page = team.done(&alice, "HISTORY", "lobby", asked.clone());
+            found.extend(
+                page["messages"]
+                    .as_array()
+                    .unwrap()
+                    .iter()
+                    .map(|said| said["seq"].as_u64().unwrap()),
+            );
+            asked["after"] = page["next"].clone();
+            match (&page["next"], &page["earlier"]) {
+                (Value::Null, Value::Null) => break,
+                (Value::Null, earlier) => {
+                    (asked["before"], searches) = (earlier.clone(), searches + 1);
+                }
+                _ => {}
+            }
+        }
+        assert_eq!((&found[..], searches), (expected, 2));
+    }
+}

@@ -137,3 +137,30 @@ fn a_scheduled_message_that_misses_somebody_reminds_its_owner() {
     assert!(text.ends_with("#board, but:\n- @bob is not notified: not in the room"), "{text}");
     team.check_states();
 }
+
+#[test]
+fn a_mention_keeps_its_account_when_names_change() {
+    let mut team = Team::new();
+    let [alice, bob, carol] = &team.users.clone();
+    team.done(carol, "PERSON", "", json!({"display_name": "Sam Whitfield"}));
+    let index = team.say(alice, "lobby", "@Sam Whitfield, `@Sam Whitfield` and @dora");
+    let text = |team: &Team| team.state().messages("lobby")[0].post().text().to_string();
+    assert_eq!(text(&team), "@carol, `@Sam Whitfield` and @dora");
+
+    team.done(carol, "PERSON", "", json!({"display_name": "Carol"}));
+    team.done(bob, "PERSON", "", json!({"display_name": "Sam Whitfield"}));
+    team.cluster.account("n1", "dora", "sesame");
+    let mentions = |team: &Team| {
+        let said = &team.state().messages("lobby")[0];
+        let details =
+            crate::server::chat_state::Overview(team.state()).details_in_context("alice", said);
+        details.unwrap().context.unwrap().mentions
+    };
+    assert_eq!(mentions(&team), ["carol"]);
+    let found = team.done(alice, "RESOLVE", "", json!({"of": "mention", "names": ["dora, hello"]}));
+    assert!(found["found"][0]["joined"]["dora"].as_u64().unwrap() > index);
+
+    team.done(alice, "EDIT", "lobby", json!({"index": index, "text": "@sam whitfield and @dora"}));
+    assert_eq!(text(&team), "@bob and @dora");
+    assert_eq!(mentions(&team), ["bob", "dora"]);
+}
