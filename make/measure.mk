@@ -8,7 +8,7 @@ OLD =
 PROFILE = dist
 MEASURE = cargo run --profile $(PROFILE) --quiet --locked --package roundtable-lab
 
-.PHONY: bench bench-peers bench-team costs-bench growth history scale pages search-bench files-bench import-bench timers-bench sites-scale sites-bench allocator-bench
+.PHONY: bench bench-peers bench-team costs-bench growth history scale pages search-bench files-bench import-bench timers-bench large-rooms-bench sites-scale sites-bench allocator-bench
 
 ##@ Measurements
 
@@ -57,6 +57,10 @@ timers-bench: ## compare the time of a write and the memory with 100,000 waiting
 	@cargo build --profile $(PROFILE) --locked
 	MALLOC_ARENA_MAX=2 PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(PYTHON) tests.long.timers_bench
 	MALLOC_ARENA_MAX=2 PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(PYTHON) tests.long.timers_bench repeating
+
+large-rooms-bench: ## measure @channel to 5,000 members, catching up on 5,000 votes, and opening a room that ends in 5,000 replies (Linux)
+	@cargo build --profile $(PROFILE) --locked
+	PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" $(PYTHON) tests.long.large_rooms_bench
 
 sites-scale: ## count the messages of 200 simulated sites, and the entries of up to 32; SEEDS=3 runs three seeds
 	$(RELEASE_TEST) --lib sites::scale -- --ignored --nocapture

@@ -90,7 +90,7 @@ fn the_model_is_small_and_shares_nothing_with_the_server() {
         .chain([folder.with_extension("rs")]);
     let code: String = files.map(|it| std::fs::read_to_string(it).unwrap()).collect();
     assert!(!code.contains("roundtable::") && !code.contains("crate::"));
-    assert!(code.lines().count() < 1300);
+    assert!(code.lines().count() < 1400);
 }
 
 mod simulated {

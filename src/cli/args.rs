@@ -80,8 +80,8 @@ pub(crate) enum Command {
     Factor(super::factor::FactorOptions),
     /// Link clusters in several regions into one chat
     Site(super::site::SiteArgs),
-    /// Move rooms to another site
-    Room(super::site::moves::RoomArgs),
+    /// Delete a room, or move rooms to another site
+    Room(super::room::RoomArgs),
     /// Show who has changed accounts, rights and members, and when
     Audit(super::audit::AuditArgs),
     /// Confirm that the chat's time is right after a jump of the clock

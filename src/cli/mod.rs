@@ -51,6 +51,7 @@ mod page_link;
 mod password;
 pub mod restore;
 mod results;
+mod room;
 mod server;
 mod settings;
 mod setup;
@@ -243,7 +244,7 @@ fn perform(command: Command) -> Result<Outcome, StartError> {
         Command::ConfirmTime(args) => confirm_time::run(&args),
         Command::Upgrade(command) => upgrade::run(&command),
         Command::Site(args) => site::run(&args),
-        Command::Room(args) => site::moves::run_room(&args),
+        Command::Room(args) => room::run(&args),
         Command::Init(args) => setup::init(&args),
         Command::Join(args) => setup::join(&args),
         Command::Run(args) => setup::run(*args),

@@ -74,7 +74,29 @@ pub(super) fn find_room(name: &mut Name, typed: &str, servers: &Servers) -> Resu
     replace(name, typed, found.unwrap_or_default()).map(drop)
 }
 
-/// The same for a room that must exist.
+/// The id of the room that `typed` means beyond doubt.
+pub(super) fn only_room(typed: &str, servers: &Servers) -> Result<Name, StartError> {
+    let question = Resolve::one(Sought::Room, typed, Prefer::Neither).with_id("resolve");
+    let found: Resolved = servers.ask(|address, tls| ask(address, &question, tls))?;
+    let id = found.only(typed).map_err(StartError::Other)?.and_then(|id| id.parse().ok());
+    id.ok_or_else(|| StartError::Other(format!("found no room {typed:?}")))
+}
+
+/// Fails if two accounts have had the user `name`. The operator then has to say which one is meant.
+pub(super) fn must_be_one_person(name: &Name, servers: &Servers) -> Result<(), StartError> {
+    let found = resolve(Resolve::one(Sought::Person, name, Prefer::Id), servers)?;
+    let has_namesake = found.unwrap_or_default().found.iter().any(|meaning| meaning.has_namesake);
+    if has_namesake { Err(two_people(name)) } else { Ok(()) }
+}
+
+/// The error for a `name` that a present and a removed account share.
+pub(super) fn two_people(name: &Name) -> StartError {
+    StartError::Other(format!(
+        "a removed account had the name {name} before the present one; say who is meant, with --owner present or --owner former"
+    ))
+}
+
+/// Like [`find_room`], for a room that must exist.
 pub(super) fn find_known_room(
     name: &mut Name,
     typed: &str,

@@ -11,6 +11,7 @@ use super::output::{json_line, note, say, show};
 use super::render::{counted, local};
 use super::source::Source;
 use super::{Outcome, warn};
+use crate::cli::args::user::Owner;
 use crate::config::key_file::given_key;
 use crate::config::options::number;
 use crate::domain::ids::Name;
@@ -73,6 +74,9 @@ pub(crate) struct ExportOptions {
     /// That as it was typed: it may be a display name.
     #[arg(skip)]
     pub(crate) typed: String,
+    /// If a removed account had the same name: which of the two is meant
+    #[arg(long, value_enum, requires = "name")]
+    pub(crate) owner: Option<Owner>,
     /// Write a zip archive of the whole chat, also of private rooms and conversations
     #[arg(long, conflicts_with_all = ["name", "rooms", "files_to"])]
     pub(crate) all: bool,
@@ -344,8 +348,19 @@ pub(super) fn run_export(args: &ExportOptions) -> Result<Outcome, StartError> {
         return export_archive(args, &source, &state);
     };
     let name = &super::names::account_in(&state, name, &args.typed)?;
+    let exporter = match (args.owner, state.people.former_tenure(name)) {
+        (None, Some(_)) => return Err(super::names::two_people(name)),
+        (Some(Owner::Former), None) if state.account(name).is_some() => {
+            return Err(StartError::Other(format!(
+                "only one account has had the name {name}; leave out --owner"
+            )));
+        }
+        (owner, former) => {
+            Exporter { state: &state, former: former.filter(|_| owner == Some(Owner::Former)) }
+        }
+    };
     let is_known =
-        state.fault().is_none() && state.export(name, |line| show!("{}", json_line(&line)));
+        state.fault().is_none() && exporter.export(name, |line| show!("{}", json_line(&line)));
     must_be_whole(&state, &args.folder)?;
     if !is_known {
         return Err(StartError::Other(format!("there is no account {name}")));
@@ -364,7 +379,7 @@ pub(super) fn run_export(args: &ExportOptions) -> Result<Outcome, StartError> {
         } else {
             "all else is exported; export from another server, or from a backup"
         };
-        let (own, mut sound) = (Exporter(&state).files_of(name), BTreeSet::new());
+        let (own, mut sound) = (exporter.files_of(name), BTreeSet::new());
         for id in own.keys() {
             sound.extend(source.copy_file(*id, &to)?.then_some(*id));
         }

@@ -154,7 +154,7 @@ fn a_slip_names_the_command_that_was_meant() {
 
 /// The commands that print no list: they change something, check something, or run until they are stopped.
 const WITHOUT_LIST: &str = "init, join, run, recover, server, top, invite, factor, import, confirm-time, backup, restore, verify, export, \
-    version, completions, manpages, key create, key seal, backups now, backups try, backups take-over, room move, \
+    version, completions, manpages, key create, key seal, backups now, backups try, backups take-over, room move, room delete, \
     site link, site address, site remove, site keep, site resume, upgrade finish";
 
 #[test]

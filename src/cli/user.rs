@@ -13,7 +13,7 @@ use std::path::Path;
 use clap::{Args, CommandFactory as _, FromArgMatches as _, Parser};
 use serde::Serialize;
 
-use super::args::user::{RESTRICTED, is_restricted};
+use super::args::user::{Owner, RESTRICTED, is_restricted};
 use super::args::{AccountCommand, AddOptions, Format, UserOptions};
 use super::connect::{Servers, failure, operator};
 use super::output::{json_line, note, show};
@@ -336,8 +336,11 @@ fn order(
         AccountCommand::Role { name, role } => AccountContent::Role { name, role },
         AccountCommand::Disable { name } => AccountContent::Disable { name, disabled: true },
         AccountCommand::Enable { name } => AccountContent::Disable { name, disabled: false },
-        AccountCommand::Remove { name, messages: false } => AccountContent::Remove { name },
-        AccountCommand::Remove { name, messages: true } => AccountContent::Erase { name },
+        AccountCommand::Remove { name, messages: false, .. } => AccountContent::Remove { name },
+        AccountCommand::Remove { name, owner: Some(Owner::Former), .. } => {
+            AccountContent::EraseFormer { name }
+        }
+        AccountCommand::Remove { name, messages: true, .. } => AccountContent::Erase { name },
         AccountCommand::Token { name, lasts_ms } => {
             AccountContent::Token { name, token: token(lasts_ms) }
         }

@@ -19,7 +19,7 @@ use crate::protocol::content::link_preview::LinkPreview;
 use crate::protocol::content::{Reaction, Upload};
 use crate::server::chat_state::files::{NAME_BYTES_MAX, OF_MESSAGE_MAX};
 use crate::server::chat_state::messages::pins::PINS_MAX;
-use crate::server::chat_state::messages::revisions::{EMOJI_MAX, REACTIONS_MAX};
+use crate::server::chat_state::messages::revisions::{EMOJI_MAX, REACTIONS_MAX, VOTES_MAX};
 
 mod earlier;
 mod postponed;
@@ -150,6 +150,8 @@ impl Sender<'_> {
                 panel: post.extras.panel.clone().filter(|_| is_first),
                 // The card goes with the part that has its link.
                 link_preview: None,
+                is_closed: post.extras.is_closed,
+                readers: post.extras.readers,
             },
             pinned: is_first && post.is_pinned && self.may_pin(number),
             in_room: post.is_in_room,
@@ -283,6 +285,7 @@ impl Sender<'_> {
     fn reactions_of(&mut self, post: &Post) -> Vec<Reaction> {
         let (mut all, mut count) = (Vec::<Reaction>::new(), 0);
         let Plan { people, report, emoji: pictures, .. } = &mut *self.plan;
+        let most = if post.poll.is_some() { VOTES_MAX } else { REACTIONS_MAX };
         for records::Reaction { emoji, by } in &post.reactions {
             let Some(emoji) = as_reaction(emoji.split(":skin-tone-").next().unwrap_or(emoji))
             else {
@@ -300,8 +303,8 @@ impl Sender<'_> {
             }
             match all.iter().position(|known| known.emoji == emoji) {
                 Some(at) if all[at].by.iter().any(|known| known == by) => continue,
-                Some(at) if count < REACTIONS_MAX => all[at].by.push(by.into()),
-                None if count < REACTIONS_MAX && all.len() < EMOJI_MAX => {
+                Some(at) if count < most => all[at].by.push(by.into()),
+                None if count < most && all.len() < EMOJI_MAX => {
                     all.push(Reaction { emoji, by: vec![by.into()] });
                 }
                 _ => report.left_out.add("reactions above the limit of a message", &post.id),

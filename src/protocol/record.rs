@@ -257,6 +257,7 @@ mod tests {
             ),
             (r#"{"type":"FOLLOW","content":{ }}"#, "METADATA_UPDATE", r#"{"$":"FOLLOW"}"#),
             (r#"{"type":"RULES_0_9"}"#, "METADATA_UPDATE", r#"{"$":"RULES_0_9"}"#),
+            (r#"{"type":"RULES_0_10"}"#, "METADATA_UPDATE", r#"{"$":"RULES_0_10"}"#),
         ];
         for (json, type_name, content) in table {
             assert_eq!(

@@ -174,6 +174,11 @@ pub(super) trait Engine: Any + Debug + Recovery + Send {
     /// Whether the room or the conversation `room_id` exists.
     fn has_room(&self, core: &Core, room_id: &str) -> bool;
 
+    /// Whether `room_id` is on the list of the account of `session`.
+    fn is_listed(&self, _session: &str, _room_id: &str) -> bool {
+        false
+    }
+
     /// Whether `reader` may know of the room `room_id`.
     fn may_know(&self, _core: &Core, _reader: Reader, _room_id: &str) -> bool {
         true

@@ -135,7 +135,10 @@ impl ServerNode {
 
         check_name("room name", &msg.room_id)?;
         let (exists, rooms) = (self.engine.has_room(&self.core, &msg.room_id), self.count_rooms());
-        self.core.may_enter(session, &msg.room_id, exists, rooms)?;
+        // The list has its own limit.
+        if !self.engine.is_listed(session, &msg.room_id) {
+            self.core.may_enter(session, &msg.room_id, exists, rooms)?;
+        }
         if self.engine.count_replays(session, None) >= REPLAYS_MAX {
             let reason = "the history of other rooms is still being sent";
             return Err(self.core.must_read_first(session, reason));

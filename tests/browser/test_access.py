@@ -64,4 +64,4 @@ class Access(TwoRooms):
         page.picture("question-of-a-reply")
         page.click("#side [name=mentions]")
         self.ann.ask("EDIT", room_id="plans", content={"index": root, "text": "Monday?"})
-        page.until("each reply has the edited question", lambda: page.texts("#side .answered") == ["In reply to ann: Monday?"] * 2)
+        page.until("the row of the thread has the edited question", lambda: page.texts("#side .answered") == ["In reply to ann: Monday?"])

@@ -58,11 +58,20 @@ class Polls(Case):
             self.bob.ask("REACT", room_id="lobby", content={"index": poll["seq"], "emoji": emoji})
         page.wait_for(".reactions", "🎉")
         self.assertEqual(page.texts(".reactions button"), ["🎉 1"])
-        page.wait_for(".poll", "only one choice is allowed: ")
-        self.expect_voters("", "anna")
+        page.until("bob's second vote has replaced the first", lambda: page.texts(".poll button b") == ["0", "2"])
 
-        page.click("[data-state=safe]:has(.poll) .body")
-        page.click(".tools .others")
+        def open_menu():
+            page.click("[data-state=safe]:has(.poll) .body")
+            page.click(".tools .others")
+
+        open_menu()
+        page.click(".menu [name=close-poll]")
+        page.click(".question .danger")
+        page.wait_for(".poll", "This poll is closed. 2 people have voted.")
+        self.assertEqual(len(page.texts(".poll button:disabled")), 2)
+        page.screenshot("closed-poll")
+
+        open_menu()
         page.wait_for(".menu [name=delete]")
         self.assertFalse(page.shows(".menu [name=edit]"))
         page.click(".menu [name=delete]")

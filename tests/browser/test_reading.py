@@ -231,7 +231,8 @@ class Reading(TwoRooms):
         self.read_through("answer 20", "#thread-scroller")
 
         def threads():
-            return self.ann.ask("ROOMS", room_id="plans")["content"]["rooms"][0].get("threads")
+            listed = self.ann.ask("ROOMS", room_id="plans")["content"]["rooms"][0].get("threads", [])
+            return [{"index": thread["index"], "unread": thread["unread"]} for thread in listed]
 
         page.until("half of the replies are read", lambda: threads() == [{"index": root, "unread": 20}])
         page.click("#also")

@@ -10,7 +10,7 @@ PASSWORD_OF_HANA = "made-up password of hana é"
 STATE = "return [document.querySelector('[name=release]').content, window.fetched ?? 0, !document.querySelector('#upgrade').hidden]"
 COUNT_FETCHES = """const text = Response.prototype.text;
   Response.prototype.text = function () { return text.call(this).finally(() => setTimeout(() => { window.fetched = (window.fetched ?? 0) + 1 })) }"""
-# No release has a trial at present, so the page is told of one.
+# A new chat has no trial, so the page is told of one.
 ON_TRIAL = """const {parse} = JSON;
   JSON.parse = (text) => {
     const frame = parse(text);

@@ -285,6 +285,7 @@ class Tour:
         self.stop("writers", *room_menu("writers"), ("select[name=writers]", "read_only"), submit("writers"), shows=".sheet .view > .plain")
         self.then("add-writers", ".sheet .view > .plain", shows="#chooser-list li")
         self.then("remove-writer", "#chooser-list [value=bruno]", "#chooser-go", submit("exclude"), shows=QUESTION)
+        self.stop("delete-room", *room_menu("delete"), shows=".question .losses")
         self.stop("archive", *room_menu("archive"), shows=QUESTION)
         self.then("archived", ".question .danger", shows="#no-writing")
         self.stop("foreign-private-room", lambda: self.page.js("location.hash = 'draco'"), shows="#gate")
@@ -300,6 +301,8 @@ class Tour:
         self.then("add-to-conversation", ".menu [name=add]", "#chooser-list [value=bruno]", shows="#chooser-list :checked")
         self.stop("new-poll", *room_menu("poll"), ("[name=question]", SHORT), ("[name=options]", SHORT), submit("poll"), shows=outcome("poll"))
         self.then("poll", ("[name=options]", f"{SHORT}\n{LONG}"), submit("poll"), ".poll button", shows=".poll [aria-pressed=true]")
+        self.stop("close-poll", *self.actions(), ".menu [name=close-poll]", shows=QUESTION)
+        self.then("closed-poll", ".question .danger", shows=".poll button:disabled")
         self.enter("orion")
 
     def own_account(self):

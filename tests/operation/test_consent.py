@@ -15,7 +15,7 @@ from tests.operation.test_settings import let_pass
 
 # The commands that can lose something, by the test that runs them.
 LOSING = {
-    "test_one_machine": ["init", "run", "settings set", "settings unset", "user remove", "key seal", "import"],
+    "test_one_machine": ["init", "run", "settings set", "settings unset", "user remove", "room delete", "key seal", "import"],
     "test_a_lost_majority": ["recover", "join"],
     "test_sites": ["room move", "user move", "site remove", "site resume", "backups take-over"],
     "test_time": ["confirm-time", "upgrade finish"],
@@ -76,6 +76,7 @@ class Consent(MachineCase):
         self.asks(chat.operate, "settings unset", "backup-to")
         self.asks(chat.operate, "user remove", "bot", "--messages")
         chat.operate("import", "slack", slack(self.folder(), ["a slip", "the end"]))
+        self.asks(chat.operate, "room delete", "plans")
         self.asks(chat.operate, "import", "slack", slack(self.folder(), [None, "the end"]))
         self.asks(chat.set_up, "init", "--backup-to", "none")
         chat.close()

@@ -14,6 +14,7 @@ from tests.harness.servers import ROOT, Client, Cluster, until
 
 FINISHED = "finished the upgrade to 0.9: the servers cannot go back to an earlier version"
 DAY_MS = 86_400_000
+POLL = "\x01TAGS +roundtable/poll\x01📊 Where?\n1️⃣ Hall\n2️⃣ Garden"
 
 
 def attempt(chat, *words):
@@ -47,10 +48,10 @@ class Upgrades(Case):
         (folder / "data").rename(folder / "n1")
         return folder, json.loads((folder / "expected.json").read_bytes())
 
-    def test_older_data_is_upgraded_without_a_trial(self):
+    def test_older_data_gets_the_rules_of_0_9_without_a_trial(self):
         place, (folder, _) = self.folder(), self.unpack("snapshot-9-raft")
         chat = self.closing(Cluster(folder, ["127.0.0.1"], "--backup-to", place)).wait()
-        self.assertEqual([operation_of(chat)["data_version"], operation_of(chat).get("upgrade"), finishes_in_audit(chat)], ["0.9", None, 1])
+        self.assertEqual([operation_of(chat)["data_version"], operation_of(chat)["upgrade"]["version"], finishes_in_audit(chat)], ["0.9", "0.10", 1])
         chat.operate("backups", "now")
         self.assertEqual(run("backups", "list", place).stdout.splitlines()[-1].split()[4], "0.9")
 
@@ -69,7 +70,9 @@ class Upgrades(Case):
 
         self.assertIn("The upgrade to 0.9 is finished.", chat.operate("upgrade", "finish", "--yes").stdout)
         chat.wait()
-        self.assertEqual([operation_of(chat)["data_version"], operation_of(chat).get("upgrade"), join(server, "ci", token)], ["0.9", None, "in"])
+        self.assertEqual([operation_of(chat)["data_version"], operation_of(chat)["upgrade"]["version"], join(server, "ci", token)], ["0.9", "0.10", "in"])
+        self.assertIn("The upgrade to 0.10 is finished.", chat.operate("upgrade", "finish", "--yes").stdout)
+        self.assertEqual([operation_of(chat)["data_version"], operation_of(chat).get("upgrade")], ["0.10", None])
         self.assertIn("There is no upgrade to finish", chat.operate("upgrade", "finish", "--yes").stdout)
         self.assertEqual(finishes_in_audit(chat), 1)
 
@@ -89,10 +92,49 @@ class Upgrades(Case):
         until("retention has emptied the lobby", lambda: not texts("lobby"))
         self.assertEqual(texts("legal"), ["contract"])
 
+    def test_snapshot_version_13_has_the_rules_of_0_10(self):
+        """In the sample, ann has used `@channel`, replied twice to bob, closed a poll, and deleted the room `plans`."""
+        folder, expected = self.unpack("snapshot-13-raft")
+        chat = self.closing(Cluster(folder, ["127.0.0.1"])).wait()
+        self.assertEqual([operation_of(chat)["data_version"], operation_of(chat).get("upgrade")], ["0.10", None])
+        with Client(chat.servers[0], "bob", expected["token"]) as bob:
+            [lobby] = bob.ask("ROOMS", room_id="lobby")["content"]["rooms"]
+            self.assertEqual([lobby["mentions"], lobby["threads"][0]["unread"]], [1, 2])
+            self.assertRaisesRegex(AssertionError, "poll is closed", bob.ask, "REACT", room_id="lobby", content={"index": expected["poll"], "emoji": ":one:"})
+            self.assertRaisesRegex(AssertionError, "deleted_room", bob.ask, "JOIN_ROOM", room_id="plans")
+
+    def test_unread_counts_and_polls_come_through_the_end_of_the_trial(self):
+        folder, expected = self.unpack("snapshot-12-raft")
+        chat = self.closing(Cluster(folder, ["127.0.0.1"])).wait()
+        ann, [server] = Bot(chat, "annika"), chat.servers
+        with Client(server, "bob", expected["token"]) as bob, Client(server, ann.name, ann.token) as other:
+            bob.ask("FOLLOW", room_id="lobby")
+            bob.say(POLL)
+            poll = ann.ask(server, "GET", "rooms/lobby/messages")[1]["messages"][-1]["id"]
+
+            def vote(number):
+                return ann.ask(server, "PUT", f"rooms/lobby/messages/{poll}/reactions/{number}")[0]
+
+            def counts():
+                [lobby] = bob.ask("ROOMS", room_id="lobby")["content"]["rooms"]
+                return [lobby["mentions"], lobby["threads"][0]["unread"], ann.ask(server, "GET", f"rooms/lobby/messages/{poll}")[1]["poll"]["votes"]]
+
+            def talk():
+                for text in ("@channel lunch", "@bob sign", f"\x01TAGS +draft/reply={poll}\x01the hall"):
+                    other.say(text)
+
+            talk()
+            self.assertEqual([vote("one"), vote("two") >= 400, counts()], [204, True, [2, 1, [1, 0]]])
+            self.assertIn("upgrade finish", attempt(chat, "room", "delete", "legal", "--yes").stderr)
+            chat.operate("upgrade", "finish", "--yes")
+            self.assertEqual(counts(), [2, 1, [1, 0]])
+            talk()
+            self.assertEqual([vote("two"), counts()], [204, [4, 2, [0, 1]]])
+
     def test_a_new_chat_has_the_newest_rules_and_nobody_has_upgraded_it(self):
         chat = self.cluster(["127.0.0.1"] * 3)
         bot = Bot(chat, "bot")
-        self.assertEqual([operation_of(chat)["data_version"], operation_of(chat).get("upgrade")], ["0.9", None])
+        self.assertEqual([operation_of(chat)["data_version"], operation_of(chat).get("upgrade")], ["0.10", None])
         self.assertIn("There is no upgrade to finish", chat.operate("upgrade", "finish").stdout)
         with Client(chat.servers[0], bot.name, bot.token) as member:
             self.assertRaisesRegex(AssertionError, "only an admin", member.ask, "FINISH_UPGRADE")

@@ -88,7 +88,7 @@ class Upgrade(SiteCase):
         for site in sites:
             for server in site.servers:
                 self.check_texts(server)
-                self.assertEqual([operation_of(site, server).get(field) for field in ("data_version", "upgrade")], ["0.9", None])
+                self.assertEqual(operation_of(site, server)["data_version"], "0.9")
 
             def heads(site=site):
                 return {re.search(r"^head +(\S+)", attempt(site, server, "status").stdout, re.MULTILINE)[1] for server in site.servers}

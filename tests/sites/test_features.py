@@ -43,6 +43,19 @@ class Features(SiteCase):
         self.assertEqual(self.lyon.http(client.server, "PUT", reserved["path"], data).status, 204)
         return reserved["file"]
 
+    def test_a_deleted_room_leaves_all_sites(self):
+        ann, bob, _ = self.team()
+        ann.ask("ROOM", content={"title": "Old plans", "private": False})
+        ann.ask("JOIN_ROOM", room_id="old-plans")
+        ann.say("the budget", "old-plans")
+        ann.ask("LEAVE_ROOM", room_id="old-plans")
+        until("lyon has the room", lambda: "old-plans" in str(bob.ask("DIRECTORY")) and texts(bob, "old-plans"))
+        done = self.lyon.operate("room", "delete", "Old plans", "--yes")
+        self.assertIn("one room for good, with 1 message,", done.stderr)
+        for client in (ann, bob):
+            until("the room is gone", lambda client=client: "old-plans" not in str(client.ask("DIRECTORY")))
+            self.assertRaisesRegex(AssertionError, "deleted_room", client.ask, "JOIN_ROOM", room_id="old-plans")
+
     def test_a_file_is_on_a_majority_of_its_home_before_the_ack(self):
         _, bob, cem = self.team(sizes=(3, 1, 1), delay=0.01)
         bob.ask("PROFILE", content={"photo": self.upload(bob, PICTURE + b"face")})

@@ -1,10 +1,11 @@
-// The text of a poll, and how its votes are counted.
+// The text of a poll, and how its votes arrive.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import "./browser_globals.js";
 import { reply, wordsOf } from "../chat/messages/commands.js";
-import { NUMBERS, pollIn, pollText, tally, unescaped } from "../chat/messages/polls.js";
+import { NUMBERS, pollIn, pollText, unescaped } from "../chat/messages/polls.js";
+import { withReactionsOf } from "../chat/model/reactions.js";
 import { atomsOf } from "../chat/text/markdown.js";
 
 const POLL = { question: "Which day?", options: ["Monday", "Friday"], allowsSeveral: false };
@@ -28,9 +29,9 @@ test("markup in an option is escaped, and is shown as it was typed", () => {
   assert.deepEqual(tags.filter((tag) => ["name", "code", "pre", "a"].includes(tag)), []);
 });
 
-test("several choices of one person count only if the poll allows them", () => {
-  const reactions = [{ emoji: NUMBERS[1], by: ["bob", "eve"] }, { emoji: NUMBERS[0], by: ["bob"] }, { emoji: NUMBERS[2], by: ["eve", "ann"] }];
-  const own = NUMBERS.slice(0, 2);
-  assert.deepEqual(tally(POLL, reactions, "bob"), { voters: [[], ["eve"]], total: 1, uncounted: ["bob"], own });
-  assert.deepEqual(tally({ ...POLL, allowsSeveral: true }, reactions, "bob"), { voters: [["bob"], ["bob", "eve"]], total: 2, uncounted: [], own });
+test("a short update replaces the reactions of one user, and can be repeated", () => {
+  const known = [{ emoji: NUMBERS[0], by: ["bob"] }, { emoji: NUMBERS[1], by: ["eve"] }, { emoji: "🎉", by: ["bob", "eve"] }];
+  const own = [NUMBERS[1], "🎉", "👍"].map((emoji) => ({ emoji, by: ["bob"] }));
+  const expected = [{ emoji: NUMBERS[1], by: ["eve", "bob"] }, known[2], own[2]];
+  assert.deepEqual([known, expected].map((all) => withReactionsOf(all, "bob", own)), [expected, expected]);
 });

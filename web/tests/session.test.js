@@ -24,7 +24,7 @@ const joined = () => {
   const session = new Session({ name: "ann" }, "n1:1");
   session.join("lobby", 5);
   const [join] = welcome(session, "n1:1");
-  same(join.content, { history: 5 });
+  same(join.content, { history: 5, unless_replies: true });
   session.receive(ack(join, { content: { history: 1 }, position: 0 }), 0);
   const { events } = session.receive(chat("old", 1), 0);
   same(events.map((event) => [event.type, event.messages.length]), [["history", 1]]);
@@ -239,4 +239,12 @@ test("a session notices a recovered chat, and an old server names the new addres
   const refusal = { code: "NOT_READY", retryable: true, cause: "superseded", site_url: "https://new.example.org/" };
   const events = [...eventsAfter("ERROR", refusal), ...eventsAfter("ERROR", refusal)];
   same(events.find(({ type }) => type === "paused").newUrl, refusal.site_url);
+});
+
+test("a room that ends in many replies is read without them", () => {
+  const session = new Session({ name: "ann" }, "n1:1");
+  session.join("lobby", 5);
+  const [join] = welcome(session, "n1:1");
+  const { send } = session.receive(ack(join, { content: { history: 0, left_out: true }, position: 9 }), 0);
+  same(send.map(({ type, content }) => [type, content.last, content.without_replies]), [["HISTORY", 5, true]]);
 });

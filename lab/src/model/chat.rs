@@ -7,6 +7,7 @@ pub(crate) mod deed;
 pub(crate) mod later;
 pub(crate) mod mail;
 pub(crate) mod own;
+pub(crate) mod readers;
 pub(crate) mod rules;
 pub(crate) mod sight;
 
@@ -24,6 +25,7 @@ pub(crate) type Number = usize;
 pub(crate) type Site = usize;
 
 pub(crate) const LINK: &str = "https://site.test/page";
+pub(crate) const OPTIONS: [&str; 2] = ["1️⃣", "2️⃣"];
 
 /// The role of an account, from the weakest to the strongest.
 #[derive(
@@ -77,6 +79,13 @@ pub(crate) struct Room {
     pub(crate) members: BTreeMap<Name, Member>,
 }
 
+/// A poll with two options, of which each person may choose one.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Poll {
+    pub(crate) votes: BTreeMap<Name, usize>,
+    pub(crate) is_closed: bool,
+}
+
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Message {
     pub(crate) place: Place,
@@ -93,6 +102,7 @@ pub(crate) struct Message {
     pub(crate) preview: Option<bool>,
     pub(crate) is_pinned: bool,
     pub(crate) reactions: BTreeSet<Name>,
+    pub(crate) poll: Option<Poll>,
 }
 
 impl Message {
@@ -102,11 +112,12 @@ impl Message {
         self.quotes.is_some()
     }
 
-    /// The text of the message `number`. No two are equal.
+    /// The text of the message `number`, or the last line of a poll. No two are equal.
     pub(crate) fn text(&self, number: Number) -> String {
         let mention = self.mentions.as_ref().map_or_default(|name| format!(" @{name}"));
         let link = self.preview.map_or_default(|_| format!(" {LINK}"));
-        format!("note m{number} v{}{mention}{link}", self.version)
+        let option = self.poll.as_ref().map_or_default(|_| format!("{} ", OPTIONS[1]));
+        format!("{option}note m{number} v{}{mention}{link}", self.version)
     }
 }
 
@@ -118,6 +129,9 @@ pub(crate) struct Chat {
     /// Those who were erased before an export. The import may list them as disabled, for the conversations that name them.
     pub(crate) former: BTreeSet<Name>,
     pub(crate) rooms: BTreeMap<Place, Room>,
+    /// The ids of the deleted rooms.
+    pub(crate) deleted: BTreeSet<Place>,
+    pub(crate) readers: readers::Lines,
     /// The conversations that have begun.
     pub(crate) conversations: BTreeSet<Place>,
     /// The timers that wait.

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::chat::{Chat, Name, Number, Role, Site};
 use super::driver::{Checked, Driver, Finding, Ms};
-use super::requests::with_role;
+use super::requests::new_account;
 use super::screen::Screen;
 use super::session::{Answer, Session, each, frame, token_of};
 use crate::sim::time::TimeStep;
@@ -242,12 +242,7 @@ impl Clients {
     }
 
     pub(super) fn add_account(&mut self, name: &str, role: Role, site: Site) -> Checked {
-        let login = json!({"invitation": {"id": Token::new([0; 16]).id()}});
-        self.order(
-            site,
-            "ACCOUNT",
-            with_role(json!({"kind": "add", "name": name, "login": login}), role),
-        )?;
+        self.order(site, "ACCOUNT", new_account(name, role, 0))?;
         self.give_token(name, site)
     }
 

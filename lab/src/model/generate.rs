@@ -3,6 +3,7 @@
 //! Each seed has its own weights, and leaves some kinds of action out (swarm testing). So one seed is mostly about members, and another
 //! about messages. The generator follows the model only to choose actions that make sense. It knows no scenario.
 
+mod endings;
 mod upgrade;
 
 use fastrand::Rng;
@@ -56,6 +57,9 @@ const PREVIEWS: [Verb; 4] =
 /// These are added to a finished history, after its upgrade may have ended.
 const CALENDAR: [Verb; 2] = [Verb::RepeatTimer, Verb::SetQuietWeek];
 
+/// These are added last of all.
+const ENDINGS: [Verb; 4] = [Verb::PostPoll, Verb::Vote, Verb::ClosePoll, Verb::DeleteRoom];
+
 /// A kind of action.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Sort {
@@ -103,6 +107,7 @@ impl Sort {
                     || OWN.contains(&verb)
                     || matches!(verb, Verb::Quote | Verb::ForwardCopy)
                     || CALENDAR.contains(&verb)
+                    || ENDINGS.contains(&verb)
                     || PREVIEWS.contains(&verb) =>
             {
                 (0, false)
@@ -202,15 +207,25 @@ fn draw_deeds(stage: Stage, seed: u64, focus: &[String]) -> Story {
     OWN.into_iter()
         .filter(|verb| has(*verb))
         .for_each(|verb| generator.add_own(verb, &mut actions));
-    if PREVIEWS.into_iter().any(has) {
-        add_previews(&mut actions, stage, &mut stream(seed, "previews", 0));
-        delay_previews(&mut actions, &mut stream(seed, "late previews", 0));
-    }
-    upgrade::add_finishes(&mut actions, stage, seed, focus);
-    if CALENDAR.into_iter().any(has) {
-        add_calendar(&mut actions, &mut stream(seed, "calendar", 0));
-    }
+    add_latest(&mut actions, stage, seed, focus);
     Story { stage, seed, actions }
+}
+
+/// Adds previews, upgrades, repeats, polls and a deleted room. Each has its own random numbers, so a seed keeps the rest of its history.
+fn add_latest(actions: &mut Vec<Action>, stage: Stage, seed: u64, focus: &[String]) {
+    let has = |verb| focus.is_empty() || focus.iter().any(|name| name == Sort::Deed(verb).name());
+    if PREVIEWS.into_iter().any(has) {
+        add_previews(actions, stage, &mut stream(seed, "previews", 0));
+        delay_previews(actions, &mut stream(seed, "late previews", 0));
+    }
+    upgrade::add_finishes(actions, stage, seed, focus);
+    if CALENDAR.into_iter().any(has) {
+        add_calendar(actions, &mut stream(seed, "calendar", 0));
+    }
+    if ENDINGS.into_iter().any(has) {
+        endings::add_polls(actions, &mut stream(seed, "polls", 0));
+        endings::add_deletion(actions, stage, &mut stream(seed, "deleted room", 0));
+    }
 }
 
 /// Gives half of the posts a link with a preview, which an admin turns on early. A seed keeps the rest of its history.
@@ -452,6 +467,10 @@ impl Generator {
             Verb::PostBareLink => Deed::PostBareLink(place, new),
             Verb::AddPreview => Deed::AddPreview(old?, false),
             Verb::EnablePreviews => Deed::EnablePreviews,
+            Verb::PostPoll => Deed::PostPoll(place, new),
+            Verb::Vote => Deed::Vote(old?, usize::from(on)),
+            Verb::ClosePoll => Deed::ClosePoll(old?),
+            Verb::DeleteRoom => Deed::DeleteRoom(room),
             Verb::SetTimer => {
                 Deed::SetTimer(if who == whom { conversation(who, who) } else { place }, new)
             }

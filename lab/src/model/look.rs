@@ -47,8 +47,8 @@ fn questions(chat: &Chat, has_search: bool) -> Vec<(Way, Value)> {
         (Way::Timers, frame("TIMER", "", json!({"kind": "list"}))),
         ask(Way::Team, "HOME", ""),
     ]);
-    all.extend(chat.rooms.keys().map(|room| ask(Way::Roster, "ROSTER", room)));
-    for place in chat.places() {
+    all.extend(chat.rooms.keys().chain(&chat.deleted).map(|room| ask(Way::Roster, "ROSTER", room)));
+    for place in chat.places().into_iter().chain(&chat.deleted) {
         all.extend([
             (Way::History, frame("HISTORY", place, json!({"since": 0}))),
             ask(Way::Pins, "MARKED", place),
@@ -405,11 +405,18 @@ impl View {
     }
 
     fn add_history(&mut self, chat: &Value, updates: &[Value]) {
-        let Some((number, mut seen)) = read_chat(chat) else { return };
         let details = updates
             .iter()
             .rfind(|it| it["seq"] == chat["seq"])
             .map_or(&Value::Null, |it| &it["content"]);
+        if let Some(readers) = details.get("readers") {
+            let subject = format!("the readers of {}", text(&chat["room_id"]));
+            self.items.insert((Way::History, subject), readers.clone());
+        }
+        let Some((number, mut seen)) = read_chat(chat) else { return };
+        if let Some(poll) = details.get("poll") {
+            seen["poll"] = json!({"votes": poll["votes"], "closed": poll["closed"] == true});
+        }
         let reactions: BTreeSet<_> =
             each(&details["reactions"]).flat_map(|it| each(&it["by"])).map(text).collect();
         seen["reactions"] = json!(reactions);

@@ -240,7 +240,7 @@ impl Player {
                 request["room_id"] = id.clone();
             }
         }
-        if deed.place(chat).is_some() && self.situation.is_whole() {
+        if !text(&request["room_id"]).is_empty() && self.situation.is_whole() {
             self.clients.screen(who).open(text(&request["room_id"]));
         }
         if self.situation.is_whole() {

@@ -3,13 +3,14 @@
 #[cfg(test)]
 mod kinds;
 
+use roundtable::domain::Token;
 use serde_json::{Value, json};
 
 use super::chat::deed::Deed;
 use super::chat::later::{GROUP, meeting_of};
 use super::chat::own::Setting;
 use super::chat::sight::file_of;
-use super::chat::{Chat, LINK, Message, Number, Role, partners};
+use super::chat::{Chat, LINK, Message, Number, OPTIONS, Role, partners};
 use super::session::frame;
 
 /// Times for timers: in 2001, and in 2096.
@@ -25,6 +26,17 @@ pub(super) fn with_role(mut content: Value, role: Role) -> Value {
         content["role"] = role.to_string().into();
     }
     content
+}
+
+/// The content of the ACCOUNT that makes the account `name`. With the same `invitation` it would only repeat an earlier request.
+pub(super) fn new_account(name: &str, role: Role, invitation: u8) -> Value {
+    let login = json!({"invitation": {"id": Token::new([invitation; 16]).id()}});
+    with_role(json!({"kind": "add", "name": name, "login": login}), role)
+}
+
+/// A poll whose text ends with `last_line`.
+fn poll_of(last_line: &str) -> Value {
+    format!("\u{1}TAGS +roundtable/poll\u{1}📊 Which?\n{} none\n{last_line}", OPTIONS[0]).into()
 }
 
 /// The name by which `deed` addresses its room or conversation.
@@ -121,6 +133,7 @@ fn monthly(number: usize) -> Value {
 
 /// The frame for `deed`. `target` is the CHAT of the message that it is about, for a quotation the answer to QUOTATION,
 /// and for a preview the number of its picture.
+#[expect(clippy::too_many_lines, reason = "one table, with a row for each deed")]
 pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Value {
     let (index, text) = (&target["seq"], |new: &usize| chat.message_of(who, deed).text(*new));
     let (kind, content) = match deed {
@@ -141,6 +154,12 @@ pub(super) fn request(chat: &Chat, who: &str, deed: &Deed, target: &Value) -> Va
         }
         Deed::Delete(_) => ("DELETE", json!({"index": index, "target": target["message_id"]})),
         Deed::React(_, on) => ("REACT", json!({"index": index, "emoji": "🎉", "remove": !on})),
+        Deed::PostPoll(_, new) => ("CHAT", poll_of(&text(new))),
+        Deed::Vote(_, option) => ("REACT", json!({"index": index, "emoji": OPTIONS[*option]})),
+        Deed::ClosePoll(_) => ("EDIT", json!({"index": index, "text": "poll", "close_poll": true})),
+        Deed::DeleteRoom(room) => {
+            return frame("ACCOUNT", "", json!({"kind": "delete_room", "room": room}));
+        }
         Deed::Pin(_, on) => ("PIN", json!({"index": index, "remove": !on})),
         Deed::Save(_, on) => ("MARK", json!({"mark": "saved", "index": index, "remove": !on})),
         Deed::MarkRead(_) => ("READ", json!({"until": 1_u64 << 50})),

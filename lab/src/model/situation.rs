@@ -140,7 +140,7 @@ impl Situation {
 
     /// Whether the servers must refuse `event`. `None` if they may do either.
     pub(crate) fn refuses(&self, event: &Event) -> Option<bool> {
-        self.upgrade.refuses(event, &self.settings, self.is_whole())
+        self.upgrade.refuses(event, self.is_whole())
     }
 
     /// Whether `site` has a room or a message that neither another site nor `backup` has.
@@ -217,6 +217,7 @@ impl Situation {
         }
         self.settings.apply(self.stage, event, self.is_whole());
         self.upgrade.apply(event, &self.sites, self.is_whole());
+        self.chat.readers.is_on_trial = !self.upgrade.is_finished();
     }
 
     /// The next event on the way back to one whole chat, at the end of a history.

@@ -236,6 +236,10 @@ impl fmt::Display for Deed {
                 write!(f, "posts m{new} with a link, and no preview, in {place}")
             }
             Self::AddPreview(old, _) => write!(f, "adds the preview to m{old}"),
+            Self::PostPoll(place, new) => write!(f, "starts the poll m{new} in {place}"),
+            Self::Vote(poll, option) => write!(f, "votes for option {option} of m{poll}"),
+            Self::ClosePoll(poll) => write!(f, "closes the poll m{poll}"),
+            Self::DeleteRoom(room) => write!(f, "deletes the room {room}"),
             Self::EnablePreviews => write!(f, "turns on the previews of links"),
             Self::MakeRoom(room, private) => write!(f, "makes the {} room {room}", kind(private)),
             Self::Join(room) => write!(f, "joins {room}"),

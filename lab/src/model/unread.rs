@@ -1,7 +1,8 @@
 //! The stage `unread`: ann and bob read parts of what cem and dan write, while timestamps say little about the order.
 //!
 //! Messages come in bursts, and clocks go back by minutes, so many messages share a timestamp. The judge never compares times:
-//! a message is unread if it comes after the last one that its reader has named.
+//! a message is unread if it comes after the last one that its reader has named. That holds for a room and for a thread, and the judge
+//! knows no limit.
 
 mod play;
 
@@ -18,6 +19,8 @@ use crate::sim::plan::stream;
 
 /// How many steps a history has.
 const STEPS: usize = 30;
+/// The messages of a flood, and the replies of a long thread.
+const MANY: usize = 210;
 
 /// Each person, with the site at which the account begins if there are sites. The first two only read.
 const PEOPLE: [(&str, Site); 4] = [("ann", 0), ("bob", 1), ("cem", 2), ("dan", 0)];
@@ -62,6 +65,13 @@ impl Seat {
 pub(crate) enum Step {
     /// This many messages, without waiting between them. Every third message mentions the readers.
     Burst(Seat, usize),
+    /// More messages than an inbox of 0.9 could hold. Each mentions the readers.
+    Flood(Seat),
+    /// A message with `@channel`.
+    Announce(Seat),
+    /// This many replies in the venue's one thread, whose root mentions the readers. Every third reply does, too.
+    Discuss(Seat, usize),
+    ReadThread(Seat, usize),
     ReadUpTo(Seat, usize),
     /// As a released client does, which sends only a timestamp.
     ReadByTime(Seat, usize),
@@ -115,6 +125,18 @@ impl fmt::Display for Step {
             Self::ReadByTime(seat, later) => {
                 about(seat.reader(), "reads up to the time of", seat, later)
             }
+            Self::ReadThread(seat, later) => {
+                about(seat.reader(), "reads the thread up to", seat, later)
+            }
+            Self::Flood(seat) => {
+                write!(f, "{} posts {MANY} mentions in {}", seat.writer(), seat.venue().id)
+            }
+            Self::Announce(seat) => {
+                write!(f, "{} posts @channel in {}", seat.writer(), seat.venue().id)
+            }
+            Self::Discuss(seat, count) => {
+                write!(f, "{} replies {count} times in {}", seat.writer(), seat.venue().id)
+            }
             Self::Withdraw(seat, later) => about("its writer", "deletes", seat, later),
             Self::Applaud(seat, later) => about(seat.writer(), "reacts to", seat, later),
             Self::Burst(seat, count) => {
@@ -144,5 +166,26 @@ pub(super) fn draw(stage: Stage, seed: u64) -> Story {
     let favourite = rng.usize(..VENUES.len());
     let steps = std::iter::repeat_with(|| Step::draw(&mut rng, favourite));
     let steps = steps.filter(|step| stage.sites() > 1 || !step.needs_sites());
-    Story { stage, seed, actions: steps.take(STEPS).map(Action::Reading).collect() }
+    let mut steps: Vec<_> = steps.take(STEPS).collect();
+    add_threads(&mut steps, &mut stream(seed, "threads", 0), favourite);
+    Story { stage, seed, actions: steps.into_iter().map(Action::Reading).collect() }
+}
+
+/// Adds threads and `@channel`, and near the end of some histories very many messages. A seed keeps the rest of its history.
+fn add_threads(steps: &mut Vec<Step>, rng: &mut Rng, favourite: usize) {
+    let seat = |rng: &mut Rng| {
+        Seat(if rng.bool() { favourite } else { rng.usize(..VENUES.len()) }, rng.usize(..2))
+    };
+    for _ in 0..STEPS / 3 {
+        let step = match rng.u8(..5) {
+            0 => Step::Announce(seat(rng)),
+            1 | 2 => Step::Discuss(seat(rng), rng.usize(1..=5)),
+            _ => Step::ReadThread(seat(rng), rng.usize(..3)),
+        };
+        steps.insert(rng.usize(..steps.len()), step);
+    }
+    let large = [Step::Flood(seat(rng)), Step::Discuss(seat(rng), MANY)];
+    if let Some(step) = large.get(rng.usize(..6)) {
+        steps.insert(steps.len() - rng.usize(..6), *step);
+    }
 }

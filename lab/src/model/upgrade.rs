@@ -1,7 +1,6 @@
 //! The model of an upgrade. Each site is on trial or has finished, and that returns with its backup.
 //!
-//! Only the first site takes the operator's order. The others follow it while they reach it. Until a site has finished, none of its rooms
-//! may keep messages longer than its `retain`.
+//! Only the first site takes the operator's order. The others follow it while they reach it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -9,11 +8,10 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::chat::Site;
-use super::settings::Settings;
 use super::story::{Event, Stage};
 
 /// Whether this release has rules that the previous one lacks. Without new rules, an upgrade has no trial.
-pub(super) const HAS_TRIAL: bool = false;
+pub(super) const HAS_TRIAL: bool = true;
 /// The cause of a refusal that a finished upgrade would end.
 pub(super) const NEEDS_UPGRADE: &str = "needs_upgrade";
 /// A trial ends by itself after this many days.
@@ -59,15 +57,6 @@ pub(crate) struct Upgrade {
     pub(super) is_used: bool,
 }
 
-/// Whether the `retain-room` of `values` keeps its one room for ever, or longer than the age in `retain`.
-fn keeps_a_room_longer(values: &BTreeMap<String, String>) -> bool {
-    let days = |age: &str| age.strip_suffix('d')?.parse::<u64>().ok();
-    let of_chat = values.get("retain").and_then(|age| days(age));
-    values.get("retain-room").and_then(|value| value.split_once('=')).is_some_and(|(_, age)| {
-        age == "forever" || days(age).zip(of_chat).is_some_and(|(room, chat)| room > chat)
-    })
-}
-
 impl Upgrade {
     /// A new chat has the newest rules.
     pub(super) fn new(stage: Stage) -> Self {
@@ -85,22 +74,8 @@ impl Upgrade {
     }
 
     /// Whether the servers must refuse `event` because of the upgrade. `None` if they may do either.
-    pub(super) fn refuses(
-        &self,
-        event: &Event,
-        settings: &Settings,
-        is_whole: bool,
-    ) -> Option<bool> {
+    pub(super) fn refuses(&self, event: &Event, is_whole: bool) -> Option<bool> {
         let site = match event {
-            Event::Configure(site, name, value) => {
-                let mut values = settings.at(*site);
-                values.remove(name);
-                values.extend(value.clone().map(|value| (name.clone(), value)));
-                if !keeps_a_room_longer(&values) {
-                    return Some(false);
-                }
-                *site
-            }
             // For some seconds, a site that is cut off still counts as heard.
             Event::FinishUpgrade(site) if *site == self.first => return is_whole.then_some(false),
             Event::FinishUpgrade(site) => *site,
@@ -147,32 +122,24 @@ mod tests {
     use crate::model::situation::Situation;
     use crate::model::story::Cut;
 
-    fn set(name: &str, value: &str) -> Event {
-        Event::Configure(1, name.into(), Some(value.into()))
-    }
-
     #[test]
-    fn a_room_is_kept_longer_only_at_a_site_that_has_finished() {
+    fn only_the_first_site_takes_the_order_to_finish() {
         let mut situation = Situation::new(Stage::Sites);
         situation.upgrade.of_sites.values_mut().for_each(|progress| *progress = Progress::OnTrial);
-        let forever = set("retain-room", "plans=forever");
+        let at_second_site = Event::FinishUpgrade(1);
         for (event, is_refused) in [
             (Event::BackUp(1), false),
-            (forever.clone(), true),
-            (set("retain-room", "plans=7300d"), false),
-            (set("retain", "1TiB"), false),
-            (set("retain", "3650d"), true),
             (Event::FinishUpgrade(1), true),
             (Event::FinishUpgrade(0), false),
-            (forever.clone(), false),
+            (at_second_site.clone(), false),
             (Event::Cut(1, Cut::FromAll), false),
             (Event::RollBack(1), false),
         ] {
             assert_eq!(situation.refuses(&event), Some(is_refused), "{event:?}");
             situation.apply(&event);
         }
-        assert_eq!(situation.refuses(&forever), None);
+        assert_eq!(situation.refuses(&at_second_site), None);
         situation.apply(&Event::Heal);
-        assert_eq!(situation.refuses(&forever), Some(false));
+        assert_eq!(situation.refuses(&at_second_site), Some(false));
     }
 }

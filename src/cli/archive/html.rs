@@ -14,6 +14,7 @@ use crate::domain::UserId;
 use crate::domain::formatting::unformatted;
 use crate::domain::mentions::exact;
 use crate::protocol::content::import::Readers;
+use crate::protocol::content::poll::counted;
 use crate::protocol::content::quotation::FORWARDED;
 use crate::server::chat_state::quotations::DEPTH_MAX;
 
@@ -222,8 +223,8 @@ impl Pages<'_, '_> {
             }
             write!(out, r#"<p>📎 <a href="../{path}" download="{name}">{name}</a></p>"#)?;
         }
-        let counted = message.poll.map(|poll| poll.counted(&message.text, &message.reactions));
-        for it in counted.as_ref().unwrap_or(&message.reactions) {
+        let tally = message.poll.map(|poll| poll.tally(&message.text, &message.reactions));
+        for it in &counted(&message.reactions, tally.as_ref()) {
             let emoji =
                 contents.emoji(it.emoji.trim_matches(':')).unwrap_or_else(|| escaped(&it.emoji));
             write!(
@@ -232,6 +233,9 @@ impl Pages<'_, '_> {
                 contents.names(&it.by),
                 it.by.len()
             )?;
+        }
+        if message.extras.is_closed {
+            write!(out, "<p>This poll is closed.</p>")?;
         }
         writeln!(out, "</article>")?;
         self.bytes += out.len();

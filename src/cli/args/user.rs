@@ -129,6 +129,9 @@ pub(crate) enum AccountCommand<A: Args> {
         /// Also delete its messages and reactions, even if the account was removed earlier
         #[arg(long)]
         messages: bool,
+        /// With --messages, if a removed account had the same name: which of the two is meant. `former` leaves the present account as it is
+        #[arg(long, value_enum, requires = "messages")]
+        owner: Option<Owner>,
     },
     /// Print a new token for a bot. Only an operator can make one for a person; it ends with that person's password
     Token {
@@ -172,6 +175,13 @@ impl<A: Args> AccountCommand<A> {
             | Self::Revoke { name, .. } => Some(name),
         }
     }
+}
+
+/// One of two accounts that have had the same user name. Only older versions have given a name out twice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub(crate) enum Owner {
+    Present,
+    Former,
 }
 
 /// The options of `user add` that the chat lacks.

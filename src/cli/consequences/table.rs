@@ -3,11 +3,13 @@
 #![expect(clippy::match_same_arms, reason = "the rows are grouped by their reason")]
 
 use super::{Consent, Plan, fetch_plan};
+use crate::cli::args::user::Owner;
 use crate::cli::args::{
     AccountCommand, Command, ConnectArgs, KeyCommand, MemberCommand, UserOptions,
 };
 use crate::cli::connect::Servers;
-use crate::cli::names::find_account;
+use crate::cli::names::{find_account, must_be_one_person, only_room};
+use crate::cli::room::{RoomAction, RoomArgs};
 use crate::domain::ids::Name;
 use crate::error::StartError;
 use crate::protocol::content::plan::Intent;
@@ -81,9 +83,13 @@ pub(in crate::cli) fn row_of(command: &Command) -> Row {
         Command::Recover(_) => Ok(None),
         Command::Certificates(args) => of_certificates(args),
         Command::Site(args) => of_site(args),
-        Command::Room(crate::cli::site::moves::RoomArgs { action, connect }) => {
-            let crate::cli::site::moves::RoomAction::Move { names, to, consent } = action;
+        Command::Room(RoomArgs { action: RoomAction::Move { names, to, consent }, connect }) => {
             of_move(Class::Room, names, to.clone(), connect, *consent)
+        }
+        Command::Room(RoomArgs { action: RoomAction::Delete { name, consent }, connect }) => {
+            let servers = Servers::find(connect)?;
+            let room = only_room(name, &servers)?;
+            planned_at(servers, *consent, &Intent::DeleteRoom { room })
         }
     }
 }
@@ -96,10 +102,18 @@ fn of_user(UserOptions { what, connect, consent, typed, .. }: &UserOptions) -> R
         A::Remove { messages: false, .. } => {
             Ok(Some((Plan::default(), *consent, Servers::find(connect)?)))
         }
-        A::Remove { name, messages: true } => {
+        A::Remove { name, messages: true, owner } => {
             let (servers, mut name) = (Servers::find(connect)?, name.clone());
             find_account(&mut name, typed, &servers)?;
-            planned_at(servers, *consent, &Intent::EraseAccount { name })
+            if owner.is_none() {
+                must_be_one_person(&name, &servers)?;
+            }
+            let intent = if *owner == Some(Owner::Former) {
+                Intent::EraseFormer { name }
+            } else {
+                Intent::EraseAccount { name }
+            };
+            planned_at(servers, *consent, &intent)
         }
         A::Move { names, to } => of_move(Class::Person, names, to.clone(), connect, *consent),
     }

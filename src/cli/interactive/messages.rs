@@ -45,6 +45,7 @@ impl TerminalClient {
             panel: None,
             remove_preview: false,
             link_preview: None,
+            close_poll: false,
         };
         self.window.lock().check_mentions(text, &room);
         self.request(Request::Edit(edit).in_room(room))
@@ -78,7 +79,7 @@ impl TerminalClient {
         let (Numbered { index, room, .. }, "") = self.chosen(argument, false)? else {
             return Err("use /thread #3".into());
         };
-        let asked = ThreadRequest { index, after: None };
+        let asked = ThreadRequest { index, ..ThreadRequest::default() };
         self.request(Request::Thread(asked).in_room(room))
     }
 }

@@ -7,11 +7,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use clap::{Args, Subcommand};
-
-use crate::cli::args::ConnectArgs;
 use crate::cli::connect::Servers;
-use crate::cli::consequences::{Consent, fetch_plan};
+use crate::cli::consequences::fetch_plan;
 use crate::cli::output::{note, say};
 use crate::cli::settings::Chat;
 use crate::cli::{Outcome, names};
@@ -31,37 +28,6 @@ use crate::server::replicated_log::sites::orders::{Listing, Order};
 const LOOK_INTERVAL: Duration = Duration::from_millis(500);
 /// How often `--lost` looks before it believes that a site is alive. A link counts as down after about ten seconds.
 const LOOKS_MAX: usize = 30;
-
-/// The options of `roundtable room`.
-#[derive(Args, Clone, Debug)]
-#[command(subcommand_required = true)]
-pub(crate) struct RoomArgs {
-    #[command(subcommand)]
-    pub(crate) action: RoomAction,
-    #[command(flatten)]
-    pub(crate) connect: ConnectArgs,
-}
-
-#[derive(Subcommand, Clone, Debug)]
-pub(crate) enum RoomAction {
-    /// Make another site the home of rooms, with their messages and files
-    Move {
-        /// Their names or titles
-        #[arg(value_name = "ROOM", required = true)]
-        names: Vec<String>,
-        /// The new home site. To cancel a move, name the current site
-        #[arg(long, value_name = "SITE", value_parser = name::new_user)]
-        to: Name,
-        #[command(flatten)]
-        consent: Consent,
-    },
-}
-
-pub(crate) fn run_room(
-    RoomArgs { action: RoomAction::Move { names, to, .. }, connect }: &RoomArgs,
-) -> Result<Outcome, StartError> {
-    hand_over(Class::Room, names, to, &Servers::find(connect)?)
-}
 
 pub(crate) fn move_users(
     names: &[String],
@@ -105,7 +71,7 @@ pub(crate) fn find_subjects(
     Ok(subjects)
 }
 
-fn hand_over(
+pub(crate) fn hand_over(
     class: Class,
     typed: &[String],
     to: &Name,

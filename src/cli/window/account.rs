@@ -315,7 +315,7 @@ impl Window {
             return Err("there are no older ones; /mentions shows the newest".into());
         }
         self.account.shows_inbox = !is_older;
-        self.ask(Request::Inbox(InboxRequest { before }));
+        self.ask(Request::Inbox(InboxRequest { before, ..InboxRequest::default() }));
         Ok(())
     }
 

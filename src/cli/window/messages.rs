@@ -40,9 +40,11 @@ impl Window {
             Cause::React { by, emoji } | Cause::Unreact { by, emoji } => {
                 self.people.meet(by);
                 let (by, message) = (self.people.called(by), self.quote(index)?);
+                let result = update.poll.as_ref().and(self.shown.details(index));
+                let result = result.map_or_default(|details| format!(" ({})", details.summary));
                 self.remark(&match cause {
-                    Cause::React { .. } => format!("{by} reacted {emoji} to {message}"),
-                    _ => format!("{by} took back {emoji} from {message}"),
+                    Cause::React { .. } => format!("{by} reacted {emoji} to {message}{result}"),
+                    _ => format!("{by} took back {emoji} from {message}{result}"),
                 })
             }
         };
@@ -146,7 +148,10 @@ impl Window {
                     "no more pins"
                 });
         }
-        self.ask(Request::Marked(InboxRequest { before: page.next }).in_room(room));
+        self.ask(
+            Request::Marked(InboxRequest { before: page.next, ..InboxRequest::default() })
+                .in_room(room),
+        );
         text
     }
 

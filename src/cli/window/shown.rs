@@ -6,6 +6,7 @@ use crate::cli::render::plain;
 use crate::domain::Index;
 use crate::domain::formatting::unformatted;
 use crate::protocol::Post;
+use crate::protocol::content::poll::counted;
 use crate::protocol::content::{SharedFile, Update};
 
 /// How many messages keep their numbers, and how many their details.
@@ -107,7 +108,10 @@ impl Shown {
 
     /// Replaces the details of the message at `index`.
     pub(super) fn update(&mut self, index: Index, update: &Update) {
-        let reactions = update.reactions.iter().map(|it| format!("{} {}", it.emoji, it.by.len()));
+        let reactions = counted(&update.reactions, update.poll.as_deref());
+        let reactions = reactions.iter().map(|it| format!("{} {}", it.emoji, it.by.len()));
+        let is_closed = update.poll.as_ref().is_some_and(|tally| tally.closed);
+        let reactions = reactions.chain(is_closed.then(|| "closed".into()));
         let noun = if update.replies == 1 { "reply" } else { "replies" };
         let replies = (update.replies > 0).then(|| format!("{} {noun}", update.replies));
         let parts = reactions.chain(replies).chain(update.edited_ms.map(|_| "edited".into()));

@@ -9,7 +9,7 @@ use crate::protocol::content::{HistoryPage, InboxRequest};
 
 /// The pins of `room`, or without one the saved messages.
 pub(super) fn list(call: &mut Call, room: Option<&str>) -> Result<Answer, ApiError> {
-    let asked = InboxRequest { before: call.number("before")? };
+    let asked = InboxRequest { before: call.number("before")?, ..InboxRequest::default() };
     let mut bot = call.bot()?;
     let room = room.map(|room| bot.place(room)).transpose()?.unwrap_or_default();
     bot.catch_up()?;

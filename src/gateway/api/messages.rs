@@ -23,7 +23,7 @@ use crate::system::text::decode;
 /// The fields of a new message.
 pub(super) const OF_POST: &[&str] = &["text", "mentions", "controls", "thread", "in_room"];
 /// The further fields of a fetched message. A program may send that back with a new text.
-const OF_FETCHED: [&str; 17] = [
+const OF_FETCHED: [&str; 18] = [
     "id",
     "room",
     "sender",
@@ -40,6 +40,7 @@ const OF_FETCHED: [&str; 17] = [
     "pinned",
     "replies",
     "reactions",
+    "poll",
     "files",
 ];
 

@@ -128,7 +128,7 @@ pub(super) fn thread(call: &mut Call, room: &str, id: &str) -> Result<Answer, Ap
     let after = call.number("after")?;
     let mut bot = call.bot()?;
     let room = bot.place(room)?;
-    let asked = ThreadRequest { index: number_of("id", id)?, after };
+    let asked = ThreadRequest { index: number_of("id", id)?, after, lead: None };
     let page: HistoryPage = bot.fetch(Request::Thread(asked).in_room(room))?;
     Ok(json(200, &bot.list(&page.messages, page.next)).into())
 }

@@ -47,6 +47,13 @@ pub(super) fn message(msg: &Message, details: Option<&Update>) -> Value {
     if !details.controls.is_empty() {
         fields["controls"] = json!(details.controls);
     }
+    if let Some(poll) = said.poll() {
+        // A poll without votes may have no details.
+        let tally =
+            details.poll.as_deref().cloned().unwrap_or_else(|| poll.tally(said.text(), &[]));
+        fields["poll"] =
+            json!({ "votes": tally.votes, "voters": tally.voters, "closed": tally.closed });
+    }
     if let Some(quotation) = context.quotation {
         fields["quotation"] = quotation.into();
     }

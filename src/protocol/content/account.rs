@@ -60,6 +60,16 @@ pub enum AccountContent {
         /// The account.
         name: Name,
     },
+    /// Deletes the messages of the removed account that had the name of a present one. Needs the rules of 0.10.
+    EraseFormer {
+        /// The name of both accounts.
+        name: Name,
+    },
+    /// Deletes a room for good. Needs the rules of 0.10.
+    DeleteRoom {
+        /// Its id.
+        room: Name,
+    },
     /// Adds a token that logs in like the password.
     Token {
         /// The account.

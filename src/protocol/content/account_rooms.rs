@@ -135,6 +135,9 @@ pub(crate) struct UnreadThread {
     pub index: Index,
     /// The number of unread replies.
     pub unread: u64,
+    /// The index after which they begin.
+    #[serde(default)]
+    pub read_index: Index,
 }
 
 /// READ_THREAD.
@@ -154,6 +157,9 @@ pub(crate) struct InboxRequest {
     /// Only items before this index: `next` of the previous page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<Index>,
+    /// For INBOX: only the unread mentions, reminders and invitations.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unread_mentions: bool,
 }
 
 /// INBOX, the answer.

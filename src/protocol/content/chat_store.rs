@@ -57,6 +57,7 @@ pub struct HistoryPage {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next: Option<u64>,
     /// Present if the search for the `last` messages has ended early, among very many replies: send it back as `before` for more.
+    /// In the answer to a THREAD with `lead`: the index at which the page begins, unless that is the root.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier: Option<u64>,
     /// Present if earlier messages are no longer stored.

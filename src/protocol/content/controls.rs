@@ -202,6 +202,9 @@ pub(crate) struct Revision {
     /// The card of a link in the message, which is then the only change. `text` is as for `remove_preview`. Needs the rules of 0.9.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) link_preview: Option<Box<super::link_preview::LinkPreview>>,
+    /// Whether it only closes a poll. `text` is as for `remove_preview`. Needs the rules of 0.10.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) close_poll: bool,
 }
 
 /// The use of a button or a menu.

@@ -1,4 +1,4 @@
-//! What is attached to a message beside its text: a quotation, controls, and the preview of a link.
+//! What is attached to a message beside its text: a quotation, controls, the preview of a link, and what only the servers attach.
 //!
 //! ```text
 //!   the writer sends    ␁TAGS +roundtable/quote=…;+roundtable/panel=…;+roundtable/preview=…␁text
@@ -18,6 +18,17 @@ use crate::domain::Index;
 const QUOTE_SINCE: Release = Release(0, 7);
 const PANEL_SINCE: Release = Release(0, 7);
 const PREVIEW_SINCE: Release = Release(0, 8);
+const CLOSING_SINCE: Release = Release(0, 10);
+const READERS_SINCE: Release = Release(0, 10);
+
+/// Who reads a room from now on.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum NewReaders {
+    Everybody,
+    Members,
+}
 
 /// See the module.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,6 +41,12 @@ pub(crate) struct Extras {
     pub(crate) panel: Option<Box<Panel>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) link_preview: Option<Box<LinkPreview>>,
+    /// Whether it is a poll that takes no more votes.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_closed: bool,
+    /// For the message with which the servers say that its room has become public or private.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) readers: Option<NewReaders>,
 }
 
 impl Extras {
@@ -39,21 +56,23 @@ impl Extras {
             quote: self.quote.filter(|_| release >= QUOTE_SINCE),
             panel: self.panel.filter(|_| release >= PANEL_SINCE),
             link_preview: self.link_preview.filter(|_| release >= PREVIEW_SINCE),
+            is_closed: self.is_closed && release >= CLOSING_SINCE,
+            readers: self.readers.filter(|_| release >= READERS_SINCE),
         }
     }
 
     /// Without those that exceed a limit.
     pub(crate) fn valid(self) -> Self {
         Self {
-            quote: self.quote,
             panel: self.panel.filter(|panel| panel.check().is_ok()),
             link_preview: self.link_preview.filter(|preview| preview.check().is_ok()),
+            ..self
         }
     }
 
     /// The size of their texts.
     pub(crate) fn bytes(&self) -> usize {
-        let Self { quote: _, panel, link_preview } = self;
+        let Self { panel, link_preview, .. } = self;
         panel.as_deref().map_or(0, Panel::bytes)
             + link_preview.as_deref().map_or(0, LinkPreview::bytes)
     }

@@ -280,6 +280,12 @@ pub(crate) struct HomeAnswer {
     /// Always true. The manual of 0.9 tells clients to check it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_rules_0_9: bool,
+    /// For an account: whether visitors without an account can read the public rooms.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_guests: bool,
+    /// Whether the upgrade to 0.10 is finished.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_rules_0_10: bool,
     /// For an admin.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) upgrade: Option<Box<super::upgrade::UpgradeStatus>>,

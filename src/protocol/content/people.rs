@@ -72,6 +72,9 @@ pub struct Person {
     /// Whether only programs use it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) bot: bool,
+    /// If an earlier account had its name: the index of the entry that has made this one. Earlier messages are not its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) since: Option<crate::domain::Index>,
     /// Whether it has a connection.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub online: bool,

@@ -24,6 +24,13 @@ pub(crate) enum Intent {
     EraseAccount {
         name: Name,
     },
+    /// Delete the messages of an earlier account with the name of a present one.
+    EraseFormer {
+        name: Name,
+    },
+    DeleteRoom {
+        room: Name,
+    },
     StopCertificates,
     TakeOver {
         from: Option<ClusterId>,

@@ -99,9 +99,27 @@ pub(crate) struct Meaning {
     /// In that answer to an operator: how many messages are stored under that name, at most. Also the answer to an admin's `messages_of`.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) messages: u64,
+    /// In the answer for a single name, to an operator or an admin: whether an earlier account had the name of the present one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_namesake: bool,
+    /// The answer to `contents_of`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) contents: Option<RoomContents>,
     /// With [`Prefer::Neither`]: whether the name is the id of one room and the title of another, which the asker may not know.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_other_title: bool,
+}
+
+/// What the deletion of a room would remove, as far as this site has it.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct RoomContents {
+    pub(crate) messages: u64,
+    pub(crate) file_bytes: u64,
+    pub(crate) members: u64,
+    pub(crate) webhooks: u64,
+    /// The messages that wait to be sent there later.
+    pub(crate) scheduled: u64,
 }
 
 /// The one of `ids`, if there is any. If `name` fits several, the error lists them.
@@ -120,6 +138,7 @@ pub(crate) enum ResolveRequest {
     Mentions(ReachRequest),
     Moment(MomentRequest),
     MessagesOf { messages_of: Name },
+    ContentsOf { contents_of: Name },
     Names(Resolve),
 }
 
@@ -128,6 +147,7 @@ struct ResolveFields {
     mentions_in: Option<Post>,
     moment: Option<Moment>,
     messages_of: Option<Name>,
+    contents_of: Option<Name>,
     of: Option<Sought>,
     names: Option<Vec<String>>,
     #[serde(default)]
@@ -150,6 +170,9 @@ impl TryFrom<ResolveFields> for ResolveRequest {
             }
             ResolveFields { messages_of: Some(messages_of), .. } => {
                 Ok(Self::MessagesOf { messages_of })
+            }
+            ResolveFields { contents_of: Some(contents_of), .. } => {
+                Ok(Self::ContentsOf { contents_of })
             }
             ResolveFields { of: None, .. } => Err("missing field `of`"),
             ResolveFields { names: None, .. } => Err("missing field `names`"),

@@ -4,7 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use super::bots::Context;
 use super::controls::Control;
+use super::extras::NewReaders;
 use super::link_preview::LinkPreview;
+use super::poll::Tally;
 use super::{SharedFile, is_zero};
 use crate::domain::{Index, UserId};
 use crate::protocol::Post;
@@ -41,6 +43,33 @@ pub struct Reaction {
     pub by: Vec<UserId>,
 }
 
+impl Reaction {
+    /// The reactions of `user` among `all`.
+    pub(crate) fn of_user(all: &[Self], user: &UserId) -> Vec<Self> {
+        let own = all.iter().filter(|given| given.by.contains(user));
+        own.map(|given| Self { emoji: given.emoji.clone(), by: vec![user.clone()] }).collect()
+    }
+
+    /// Adds the reaction `emoji` of `user` to `all`, or removes it.
+    pub(crate) fn set(all: &mut Vec<Self>, user: &UserId, emoji: &str, is_given: bool) {
+        match all.iter_mut().find(|known| known.emoji == emoji) {
+            Some(known) if !is_given => known.by.retain(|by| by != user),
+            Some(known) if !known.by.contains(user) => known.by.push(user.clone()),
+            None if is_given => all.push(Self { emoji: emoji.into(), by: vec![user.clone()] }),
+            _ => {}
+        }
+        all.retain(|known| !known.by.is_empty());
+    }
+
+    /// Makes `own` the only reactions of `user` among `all`.
+    pub(crate) fn replace(all: &mut Vec<Self>, user: &UserId, own: &[Self]) {
+        let former = Self::of_user(all, user);
+        for Self { emoji, .. } in former.iter().chain(own) {
+            Self::set(all, user, emoji, own.iter().any(|given| given.emoji == *emoji));
+        }
+    }
+}
+
 /// UPDATE: the details of a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
@@ -56,6 +85,9 @@ pub struct Update {
     /// The first users who have replied.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub repliers: Vec<UserId>,
+    /// The number of all users who have replied, if `repliers` is full and the number is known.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) replier_count: u64,
     /// When the last reply was sent, in milliseconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_reply_ms: Option<u64>,
@@ -68,6 +100,15 @@ pub struct Update {
     /// Its reactions, the oldest first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reactions: Vec<Reaction>,
+    /// If present, `reactions` has only those of this user, and the others are unchanged. Only for a client that has asked for that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) reactions_of: Option<UserId>,
+    /// If it is a poll that has votes or is closed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) poll: Option<Box<Tally>>,
+    /// If it says that its room has become public or private.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) readers: Option<NewReaders>,
     /// Its files.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<SharedFile>,
@@ -125,6 +166,22 @@ pub enum Cause {
     Unpin,
 }
 
+impl Cause {
+    /// The user whose reaction it is.
+    pub(crate) fn reactor(&self) -> Option<&UserId> {
+        if let Self::React { by, .. } | Self::Unreact { by, .. } = self { Some(by) } else { None }
+    }
+}
+
+impl Update {
+    /// This update with only the reactions of the user who has caused it. `None` if its cause is no reaction.
+    pub(crate) fn as_change(&self) -> Option<Self> {
+        let user = self.cause.as_ref()?.reactor()?;
+        let reactions = Reaction::of_user(&self.reactions, user);
+        Some(Self { reactions, reactions_of: Some(user.clone()), ..self.clone() })
+    }
+}
+
 /// THREAD from a client.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
@@ -134,6 +191,9 @@ pub(crate) struct ThreadRequest {
     /// Only messages after this index: `next` of the previous page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<Index>,
+    /// Begins the page this many messages earlier: before those that follow `after`, or without that before the end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lead: Option<u32>,
 }
 
 /// TYPING.

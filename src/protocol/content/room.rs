@@ -24,6 +24,9 @@ pub struct JoinRoom {
     /// With `after`: continue without messages that no live server has, instead of waiting for them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub accept_gap: bool,
+    /// With `history`: send none if many of these messages are replies. The client then asks with HISTORY.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unless_replies: bool,
 }
 
 /// ACK of JOIN_ROOM.
@@ -32,6 +35,9 @@ pub struct JoinRoom {
 pub struct Joined {
     /// How many messages of the history follow before the live ones.
     pub history: u32,
+    /// Whether the history is left out, as `unless_replies` allows.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub left_out: bool,
     /// How many members the room has now, on all servers.
     pub members: u32,
     /// With `accept_gap`: what the client has seen and this server lacks.

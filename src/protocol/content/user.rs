@@ -28,6 +28,9 @@ pub(crate) struct Wishes {
     /// Whether the notice PEOPLE names the accounts that have changed, and comes only for those that the client knows.
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
     pub(crate) changed_people: bool,
+    /// Whether an UPDATE for a reaction has only the [change](super::Update::as_change), and a history has the details of each message once.
+    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) short_updates: bool,
 }
 
 impl Wishes {

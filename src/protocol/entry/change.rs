@@ -13,7 +13,7 @@ use super::certificates::CertificateEntry;
 use super::mail::MailEntry;
 use super::push::PushEntry;
 use super::rooms::{EraseReactions, Forgetting, Reservation};
-use super::rules::RulesVersion::{self, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9};
+use super::rules::RulesVersion::{self, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9, V0_10};
 use super::settings::{EnrolEntry, SettingsEntry};
 use crate::domain::Index;
 use crate::protocol::content::audit::Record;
@@ -186,11 +186,23 @@ impl Change {
             T::Rules0_7 => return Self::Rules(V0_7),
             T::Rules0_8 => return Self::Rules(V0_8),
             T::Rules0_9 => return Self::Rules(V0_9),
+            T::Rules0_10 => return Self::Rules(V0_10),
 
             // Consensus applies these.
             T::Members | T::RequestVote | T::InstallSnapshot => return Self::Nothing,
         };
         change.unwrap_or(Self::Unreadable(fallback))
+    }
+
+    /// The room that this change of `entry` may make public or private.
+    pub(crate) fn room_with_new_access<'a>(&'a self, entry: &'a Message) -> Option<&'a str> {
+        match self {
+            Self::Room(change) if !change.is_new => Some(&entry.room_id),
+            Self::Account(AccountEntry { change: AccountContent::Access { room, .. }, .. }) => {
+                Some(room)
+            }
+            _ => None,
+        }
     }
 }
 

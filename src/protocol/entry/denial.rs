@@ -65,6 +65,7 @@ pub enum Denial {
     NotSender,
     KeyInUse,
     TooManyReactions,
+    TooManyVotes,
     TooManyPins,
     TooManySaved,
     TooManyInvitations,

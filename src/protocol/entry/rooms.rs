@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::raft::Forget;
-use crate::protocol::content::{Notify, Upload};
+use crate::protocol::content::{Notify, Upload, is_zero};
 
 /// FORGET. [`Forget`] has no field for the rooms that keep their messages longer than the chat.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -57,6 +57,9 @@ pub struct Access {
     /// Whether it is a group.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_group: bool,
+    /// Whether the room is deleted. The list then only keeps its id from being used again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_deleted: bool,
     #[serde(default, skip_serializing_if = "About::is_empty")]
     pub(crate) about: About,
 }
@@ -96,4 +99,7 @@ pub(crate) struct Followed {
     /// The message that is marked as unread. The read marker itself never moves back, as IRC demands.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) unread_from: Option<Index>,
+    /// Under the rules of 0.10: no `@channel` up to this index mentions the account.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub(crate) announced_after: Index,
 }

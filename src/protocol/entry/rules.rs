@@ -14,4 +14,5 @@ pub(crate) enum RulesVersion {
     V0_7,
     V0_8,
     V0_9,
+    V0_10,
 }

@@ -98,6 +98,7 @@ impl Post {
                 .link_preview()
                 .and_then(Result::ok)
                 .map(|preview| preview.clone().into()),
+            ..Extras::default()
         };
         extras.known_to(release)
     }
@@ -108,7 +109,7 @@ impl Post {
         if !self.has_tags() {
             return shown;
         }
-        let Extras { quote, panel, link_preview } = self.extras(release);
+        let Extras { quote, panel, link_preview, .. } = self.extras(release);
         if quote.is_some() {
             shown = Cow::Owned(shown.with_quote_tag(QUOTE));
         }
@@ -123,7 +124,7 @@ impl Post {
 
     /// The reverse of [`for_readers`](Self::for_readers).
     #[must_use]
-    pub(crate) fn with_extras(self, Extras { quote, panel, link_preview }: &Extras) -> Self {
+    pub(crate) fn with_extras(self, Extras { quote, panel, link_preview, .. }: &Extras) -> Self {
         let post = self.with_quote(quote.as_deref());
         let post = if panel.is_some() { post.with_panel(panel.as_deref()) } else { post };
         if link_preview.is_some() { post.with_link_preview(link_preview.as_deref()) } else { post }

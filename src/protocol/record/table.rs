@@ -110,6 +110,9 @@ pub enum RecordType {
     /// The same for version 0.9.
     #[strum(serialize = "RULES_0_9")]
     Rules0_9,
+    /// The same for version 0.10.
+    #[strum(serialize = "RULES_0_10")]
+    Rules0_10,
     /// The members of the cluster. Without an index: a note of this server about its cluster.
     Members,
     /// Not an entry: the term and the vote of this server.
@@ -196,7 +199,7 @@ impl RecordType {
             T::Certificate => TIMELY_ORDER,
             T::Site => Rules { effort: ONE_ROOM, ..ORDER },
             T::Settings => Rules { effort: ALL_CLIENTS, ..ORDER },
-            T::Rules0_9 => Rules { effort: EFFORT_MAX, ..ORDER },
+            T::Rules0_9 | T::Rules0_10 => Rules { effort: EFFORT_MAX, ..ORDER },
 
             T::Erase => Rules { effort: ONE_BLOCK, ..INTERNAL },
             T::Migrate | T::Rules0_7 | T::Rules0_8 => Rules { effort: EFFORT_MAX, ..INTERNAL },

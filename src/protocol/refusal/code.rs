@@ -222,6 +222,8 @@ pub(crate) enum Cause {
     FixedLimit,
     /// The room is archived.
     Archived,
+    /// The room was deleted for good.
+    DeletedRoom,
     /// The account logs in at another site.
     AccountElsewhere,
     /// The site that decides the request cannot take it now. No other server of this site would do better.

@@ -123,11 +123,12 @@ fn thread(raw: &Raw) -> Result<Request, Refusal> {
         followed: Option<bool>,
         index: Option<Index>,
         after: Option<Index>,
+        lead: Option<u32>,
     }
     match raw.read()? {
         Fields { followed: Some(followed @ true), .. } => Ok(Request::FollowedThreads { followed }),
-        Fields { index: Some(index), after, .. } => {
-            Ok(Request::Thread(ThreadRequest { index, after }))
+        Fields { index: Some(index), after, lead, .. } => {
+            Ok(Request::Thread(ThreadRequest { index, after, lead }))
         }
         Fields { index: None, .. } => {
             Err(Refusal::invalid("content of THREAD: missing field `index`"))

@@ -157,6 +157,9 @@ pub(crate) struct RowMarks {
     pub(crate) edited_ms: Option<u64>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) reactions: Vec<Reaction>,
+    /// If present, `reactions` has only those of this user. So a vote in a large poll does not carry all the others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) reactions_of: Option<UserId>,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) pinned: bool,
     #[serde(skip_serializing_if = "Vec::is_empty")]

@@ -123,6 +123,9 @@ pub(crate) struct Audience {
     /// mentions in the first copy enter the inbox. The account's parcel removes those that the former site had.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) arrivals: BTreeSet<String>,
+    /// Whether the room is deleted. Each site then drops what it has of it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_deleted: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

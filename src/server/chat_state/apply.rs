@@ -2,18 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use super::accounts::AccountEntry;
 use super::effect::noted;
 use super::firing::is_fired;
 use super::messages::Conversion;
 use super::messages::dropped::{Forgetting, RETENTION_ID, needs_of_forgetting};
 use super::messages::parking::Parking;
 use super::store::{MessageStore, Needs, Read};
-use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_8, V0_9};
+use super::upgrade::RulesVersion::{V0_3, V0_4, V0_5, V0_8, V0_9, V0_10};
 use super::{Denial, Effect, Noted, ReplicatedStorage, Rights};
 use crate::domain::mentions::HERE;
 use crate::domain::{Index, RoomId, UserId, timestamp};
-use crate::protocol::content::TopicChange;
 use crate::protocol::content::raft::{Erase, Forget};
+use crate::protocol::content::{AccountContent, ReadThread, Role, TopicChange};
 use crate::protocol::{Change, Entry, Message, RecordType};
 
 impl ReplicatedStorage {
@@ -28,6 +29,9 @@ impl ReplicatedStorage {
                 self.messages.needs_of_revision(entry)
             }
             C::Delete(deletion) => self.messages.needs_of_deletion(&self.people, entry, deletion),
+            C::ReadThread(read) if self.is_within_unread(&entry.sender_id, *read) => {
+                Some(Needs::Entry(read.index))
+            }
             C::Erase(Erase::Message(index)) => Some(Needs::Entry(*index)),
             C::Erase(Erase::Old(forget)) => Some(needs_of_forgetting(forget, seq)),
             C::Forget(Forgetting { forget, .. }) => {
@@ -51,6 +55,13 @@ impl ReplicatedStorage {
             C::Rules(_) | C::Nothing | C::Unreadable(_) => None,
         };
         needs.map_or(Ok(()), |needs| self.messages.prepare(room_id, needs))
+    }
+
+    /// Whether `read` ends among the unread replies of `user`, so that the root must tell how many are left.
+    pub(crate) fn is_within_unread(&self, user: &str, read: ReadThread) -> bool {
+        self.marks
+            .thread_marker(user, read.index)
+            .is_some_and(|marker| read.up_to < marker.last.index)
     }
 
     /// [Applies](Self::apply_among) the next entry outside a server, where nobody is online.
@@ -131,7 +142,15 @@ impl ReplicatedStorage {
     /// Makes the change of `entry`, with all that follows from it.
     pub(super) fn carry_out(&mut self, entry: &Entry, before_ms: u64) -> Effect {
         self.trail.act_as(&self.people, &entry.sender_id);
+        let before =
+            entry.change().room_with_new_access(entry).filter(|_| self.now.has_rules(V0_10));
+        let before = before.map(|room_id| (room_id, self.rooms.is_private(room_id)));
         let applied = self.dispatch(entry, self.now.index, before_ms).unwrap_or(Effect::Nothing);
+        if let Some((room_id, was_private)) = before
+            && was_private != self.rooms.is_private(room_id)
+        {
+            self.edit_messages().tell_readers(entry, room_id);
+        }
         if matches!(entry.record_type(), RecordType::JoinRoom | RecordType::Chat)
             && applied.refusal().is_none()
         {
@@ -222,9 +241,9 @@ impl ReplicatedStorage {
             C::Read(marker) => {
                 self.note(entry, id?, |state, _| Ok(state.edit_marks().set_read(entry, marker)))
             }
-            C::ReadThread(read) => {
-                self.of_user(entry, |state, _| Ok(state.marks.read_thread(user, read)))
-            }
+            C::ReadThread(read) => self.of_user(entry, |state, _| {
+                Ok(state.edit_marks().read_thread(user, &entry.room_id, read))
+            }),
             C::Mark(mark) => {
                 self.of_account(entry, |state, _| state.edit_marks().mark(entry, mark))
             }
@@ -234,6 +253,11 @@ impl ReplicatedStorage {
                 self.of_account(entry, |state, id| state.people.note_delivered(user, delivered, id))
             }
 
+            C::Account(AccountEntry { change: AccountContent::DeleteRoom { room }, .. }) => {
+                let admin = id.filter(|_| !user.is_empty());
+                let right = admin.map_or(Ok(()), |id| self.people.must_be(Role::Admin, id));
+                right.map_or_else(Effect::Refused, |()| self.delete_room(&room))
+            }
             C::Account(order) => self.edit_people().manage(entry, order),
             C::Login(change) => {
                 self.once(entry, |state, id| state.edit_people().change_login(entry, change, id))

@@ -251,9 +251,16 @@ impl Archivist<'_> {
     /// By the index of each message: the people who have it unread in their inboxes, each with the reason.
     fn unread_items(self) -> BTreeMap<Index, BTreeMap<UserId, Reason>> {
         let mut items = BTreeMap::<Index, BTreeMap<UserId, Reason>>::new();
-        for (user, marks) in self.0.marks.by_user().iter() {
-            for item in marks.inbox.iter().filter(|item| !item.is_read) {
-                items.entry(item.index).or_default().insert(user.clone(), item.reason);
+        let (overview, cache) = (Overview(self.0), self.0.messages.cache());
+        for user in self.0.marks.by_user().keys() {
+            // An earlier mention in a thread comes first, and keeps its reason.
+            for item in overview.unread_items(user, 0) {
+                for index in
+                    cache.patiently(|| overview.unread_with(user, item)).unwrap_or_default()
+                {
+                    let reason = if index == item.index { item.reason } else { Reason::Reply };
+                    items.entry(index).or_default().entry(user.clone()).or_insert(reason);
+                }
             }
         }
         items

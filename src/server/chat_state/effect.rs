@@ -4,11 +4,12 @@ use super::marks::FOLLOWED_MAX;
 use super::marks::chosen::SAVED_MAX;
 use super::marks::timers::{TIMER_BYTES_MAX, TIMERS_MAX};
 use super::messages::pins::PINS_MAX;
-use super::messages::revisions::{EMOJI_MAX, REACTIONS_MAX};
+use super::messages::revisions::{EMOJI_MAX, REACTIONS_MAX, VOTES_MAX};
 use super::people::accounts::TOKENS_MAX;
 use super::people::cards::PHOTO_BYTES_MAX;
 use super::people::groups::GROUPS_MAX;
 use super::people::organisation::INVITATIONS_MAX;
+use super::people::sessions::SESSIONS_MAX;
 use super::push::SUBSCRIPTIONS_MAX;
 use super::rooms::rules::RULES_MAX;
 use crate::domain::Index;
@@ -70,7 +71,7 @@ impl Denial {
             Self::NoTimer => Cause::NoTimer,
             Self::RoomExists => Cause::RoomExists,
             Self::TooManyRooms => Cause::TooManyRooms,
-            Self::TooManyDevices | Self::TooManyReactions => Cause::FixedLimit,
+            Self::TooManyDevices | Self::TooManyReactions | Self::TooManyVotes => Cause::FixedLimit,
             _ => Cause::Other,
         }
     }
@@ -93,7 +94,10 @@ impl Denial {
             Self::NotAuthenticated => Refusal::password_needed(user),
             Self::Moved => Refusal::session_moved(""),
             Self::NameInUse => Refusal::no_change(text!("another guest has this name")),
-            Self::TooManySessions => Refusal::no_change(text!("the account has too many sessions")),
+            Self::TooManySessions => Refusal::no_change(text!(
+                "an account has at most {limit} sessions at a time; close one first",
+                limit = SESSIONS_MAX
+            )),
             Self::NotAllowed => Self::UNEXPLAINED.in_words(user, room_id, target),
 
             Self::NoUser => Refusal::unknown_user(text!("there is no user with this name")),
@@ -147,6 +151,10 @@ impl Denial {
                 "a message can have at most {emoji} different emoji, and {count} reactions",
                 emoji = EMOJI_MAX,
                 count = REACTIONS_MAX
+            )),
+            Self::TooManyVotes => Refusal::limit(text!(
+                "a poll takes at most {limit} votes and other reactions",
+                limit = VOTES_MAX
             )),
             Self::TooManyPins => {
                 Refusal::no_change(text!("a room has at most {count} pins", count = PINS_MAX))

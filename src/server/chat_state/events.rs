@@ -133,7 +133,7 @@ impl<'a> Overview<'a> {
         let (messages, people) = (&self.0.messages, &self.0.people);
         let (room_id, index) = (&said.room_id, said.seq.unwrap_or_default());
         let stored = messages.details(room_id, index)?;
-        let details = stored.to_update();
+        let details = messages.describe(room_id, index, &stored)?;
         let is_known = |user: &str| self.0.rights().may_know_user(reader, user);
         // The text cannot mean somebody who has joined later, unless it was edited.
         let has_joined = |user: &str| {

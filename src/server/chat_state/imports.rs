@@ -112,6 +112,13 @@ impl Imports {
         self.rooms.get(source).map(|room| &room.name)
     }
 
+    /// The room `room_id` is deleted. Its source stays known, so that another import skips it.
+    pub(super) fn forget_outline(&mut self, room_id: &str) {
+        for room in self.rooms.values_mut().filter(|room| room.name == room_id) {
+            room.outline = None;
+        }
+    }
+
     pub(super) fn note_time(&mut self, seq: Index, ms: u64) {
         let same = self.earliest.pop_if(|(last, _)| *last / SPAN == seq / SPAN);
         self.earliest.push((seq, same.map_or(ms, |(_, earliest)| earliest.min(ms))));
@@ -316,7 +323,7 @@ impl Imports {
         let (id, is_late) = (id_of(&post.room, post.key), post.late && editor.now.has_rules(V0_8));
         let is_known =
             if is_late { self.extras.contains(&id) } else { room.runs.contain(post.key) };
-        if is_known {
+        if is_known || editor.rooms.is_deleted(&room.name) {
             return Ok(false);
         }
         let is_same = |user| editor.people.is_still_owned(user, room.since);
@@ -347,6 +354,7 @@ impl Imports {
         let details = Details {
             files,
             thread: thread.as_ref().map(|it| it.root),
+            counts_as_reply: thread.as_ref().is_some_and(|thread| thread.counts_as_reply),
             in_room: thread.is_some_and(|it| it.in_room),
             pinned: post.pinned
                 && editor.now.has_rules(V0_4)

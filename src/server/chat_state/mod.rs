@@ -50,6 +50,7 @@ pub(crate) mod export;
 pub(crate) mod files;
 mod firing;
 pub(crate) mod imports;
+mod inbox_view;
 pub(crate) mod jumps;
 pub(crate) mod mail;
 pub(crate) mod marks;

@@ -1,16 +1,12 @@
 //! Answers for clients that draw on several parts.
 
-use std::collections::BTreeMap;
-
 use super::ReplicatedStorage;
 use super::files::{KnownFile, Owner};
 use super::marks::Followed;
 use super::store::{MessageStore, Read};
 use crate::domain::ids::partners;
 use crate::domain::{Index, RoomId};
-use crate::protocol::content::{
-    InboxItem, ListedRoom, Notify, Reason, StorageStatus, UnreadThread,
-};
+use crate::protocol::content::{InboxItem, ListedRoom, Notify, Reason, StorageStatus};
 
 /// Reads the state for such an answer.
 #[derive(Clone, Copy)]
@@ -74,13 +70,9 @@ impl<'a> Overview<'a> {
         if let Some((read, count @ 1..)) = self.unread(user, room_id, owned_since)? {
             (room.read_index, room.unread) = (Some(read), count);
         }
-        let mut threads = BTreeMap::<Index, u64>::new();
-        for item in unread.iter().filter(|item| item.room_id == room_id) {
-            room.mentions += u64::from(item.reason != Reason::Reply);
-            item.thread.into_iter().for_each(|root| *threads.entry(root).or_default() += 1);
-        }
-        room.threads =
-            threads.into_iter().map(|(index, unread)| UnreadThread { index, unread }).collect();
+        let unread = unread.iter().copied().filter(|item| item.room_id == room_id);
+        room.mentions = unread.clone().filter(|item| item.reason != Reason::Reply).count() as u64;
+        room.threads = self.unread_threads(user, unread);
         Ok(room)
     }
 

@@ -48,6 +48,13 @@ impl Denial {
     ));
     pub(super) const NO_SENDER: Self =
         Self::Forbidden(sentence!("only its sender can edit a message"));
+    pub(super) const OF_SERVERS: Self = Self::Forbidden(sentence!(
+        "the servers have written this message, so it cannot be edited or deleted"
+    ));
+    pub(super) const NO_POLL: Self = Self::Forbidden(sentence!("this message is no poll"));
+    pub(super) const CLOSED_POLL: Self = Self::Forbidden(sentence!("this poll is closed"));
+    pub(crate) const DELETED_ROOM: Self =
+        Self::ForbiddenBecause((Cause::DeletedRoom, sentence!("this room was deleted")));
     pub(super) const NOT_LISTED: Self =
         Self::Forbidden(sentence!("this room is not on your list; join it first"));
     pub(crate) const PROGRAM_TOKEN: Self = Self::Forbidden(sentence!(

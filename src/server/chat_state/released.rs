@@ -129,7 +129,7 @@ impl ReplicatedStorage {
     /// If the account was removed, only its messages, reactions and files are left. If no account with this name is known, it passes all
     /// under the name, and returns false if that has no message either.
     pub fn export(&self, name: &str, write: impl FnMut(Value)) -> bool {
-        Exporter(self).export(name, write)
+        Exporter { state: self, former: None }.export(name, write)
     }
 
     /// Whether a login to the account `user` still counts. Its password or `token` was checked at the index `checked`.

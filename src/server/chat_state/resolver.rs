@@ -40,6 +40,10 @@ impl Rooms {
         if let Some(id) = name.strip_prefix(ID_MARK).map(str::to_ascii_lowercase) {
             return Vec::from_iter(Some(id).filter(|id| are_known(id)).map(RoomId::from));
         }
+        // A program that still posts to a deleted room must not reach a new room with its title, which may have other readers.
+        if prefer != Prefer::Title && self.is_deleted(&name) {
+            return Vec::new();
+        }
         let mut shown = self.shown_as(&name, &are_known);
         // A room of version 0.1 is also found by the name that it had then.
         let ids: [RoomId; 2] = [name.to_ascii_lowercase().into(), Name::of_old(&name).into()];
@@ -63,8 +67,9 @@ impl Rooms {
         let key = key_of(title);
         let titles = titles_of(self.lists_with(Property::Title(key.clone())));
         let titled = titles.filter(|(_, title)| key_of(title) == key).map(|(id, _)| id);
-        let untitled = Some(RoomId::from(&key))
-            .filter(|id| Name::is_valid(id) && self.about(id).title.is_empty());
+        let untitled = Some(RoomId::from(&key)).filter(|id| {
+            Name::is_valid(id) && self.about(id).title.is_empty() && !self.is_deleted(id)
+        });
         titled.cloned().chain(untitled).filter(|id| exist(id)).collect()
     }
 

@@ -66,7 +66,7 @@ impl<'a> Rights<'a> {
     }
 
     pub(super) fn check_reading(self, session: &str, room_id: &str) -> Result<(), Denial> {
-        self.may_read(session, room_id).then_some(()).ok_or(Denial::NO_READER)
+        self.may_read(session, room_id).then_some(()).ok_or_else(|| self.rooms.why_closed(room_id))
     }
 
     /// Whether `user` is an account that may read the room or conversation `room_id`.

@@ -35,8 +35,9 @@ use super::enrolment::JoinTokens;
 use super::files::KnownFile;
 use super::imports::Imports;
 use super::jumps::Jumps;
-use super::marks::AccountRooms;
+use super::marks::announcements::Announcements;
 use super::marks::notes::Notes;
+use super::marks::{AccountRooms, Marks};
 use super::messages::pins::Pins;
 use super::messages::{Cache, FrozenRooms, Loader, Saved, SavedHistory, SavedMarks};
 use super::names::OldNames;
@@ -123,6 +124,8 @@ struct Head {
     /// Versions before 0.10 ignore this.
     #[serde(default, skip_serializing_if = "VecDeque::is_empty")]
     removed_subjects: VecDeque<String>,
+    #[serde(default, skip_serializing_if = "Announcements::is_empty")]
+    announcements: Announcements,
     /// Present while the history has wrong timestamps. It then takes the place of the marks in `history`, which older servers read.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     marks: Option<SavedMarks>,
@@ -297,6 +300,7 @@ impl ReplicatedStorage {
             terms: self.terms.clone(),
             trial: self.trial,
             removed_subjects: self.people.removed().subjects.clone(),
+            announcements: self.marks.all_announcements().clone(),
             marks: self.messages.saved_marks(),
             lines: self.people.sessions().len()
                 + notes
@@ -390,6 +394,7 @@ impl ReplicatedStorage {
             trial: head.trial,
             people: People::restored(head.accounts, removed, head.team.team, now),
             rooms: Rooms::restored(head.access, head.joins),
+            marks: Marks::with_announcements(head.announcements),
             trail: head.oversight.trail,
             join_tokens: head.oversight.tokens,
             old_names: head.old_names.unwrap_or_else(|| OldNames::of_version(head.version)),

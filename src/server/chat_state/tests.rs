@@ -391,11 +391,11 @@ fn a_damaged_snapshot_is_refused_by_its_line() {
     assert_eq!(ReplicatedStorage::from_snapshot(&*lines[..3].concat()).unwrap_err().line, 1);
     assert_eq!(ReplicatedStorage::from_snapshot(&b""[..]).unwrap_err().line, 1);
     let later =
-        String::from_utf8(whole.clone()).unwrap().replace("\"version\":4", "\"version\":13");
+        String::from_utf8(whole.clone()).unwrap().replace("\"version\":4", "\"version\":14");
     let error = ReplicatedStorage::from_snapshot(later.as_bytes()).unwrap_err();
     assert_eq!(
         error.to_string(),
-        "line 1 of the snapshot: version 13; this program reads up to 12; fetch it again"
+        "line 1 of the snapshot: version 14; this program reads up to 13; fetch it again"
     );
 }
 

@@ -17,7 +17,7 @@
 
 pub(crate) mod trial;
 
-use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7, V0_8, V0_9};
+use self::RulesVersion::{V0_4, V0_5, V0_6, V0_7, V0_8, V0_9, V0_10};
 use super::rooms::old_lists;
 use super::{Effect, Now, ReplicatedStorage};
 use crate::domain::sentence::sentence;
@@ -34,15 +34,14 @@ pub(crate) const TRIAL_OVER_ID: &str = "trial-over";
 /// The oldest rules under which a server serves clients.  
 pub(crate) const OLDEST_SERVED: RulesVersion = V0_9;
 /// The newest rules that this program has.
-pub(crate) const NEWEST: RulesVersion = V0_9;
+pub(crate) const NEWEST: RulesVersion = V0_10;
 /// What a chat lacks until the [`NEWEST`] rules are in force, for operators and admins.
-pub(crate) const HELD_BACK: [&str; 6] = [
-    sentence!("rooms that keep their messages longer than the chat"),
-    sentence!("read markers that stay exact after a clock is corrected"),
-    sentence!("previews of links that are added after sending"),
-    sentence!("the setting previews-except"),
-    sentence!("repeating reminders and messages"),
-    sentence!("quiet hours that differ by weekday"),
+pub(crate) const HELD_BACK: [&str; 5] = [
+    sentence!("more than 200 unread mentions and replies for one person"),
+    sentence!("closing a poll, and more than 1,000 votes"),
+    sentence!("a line in a room when it becomes public or private"),
+    sentence!("deleting a room"),
+    sentence!("erasing an earlier owner of a user name"),
 ];
 
 impl RulesVersion {
@@ -57,7 +56,13 @@ impl RulesVersion {
             V0_7 => "0.7",
             V0_8 => "0.8",
             V0_9 => "0.9",
+            V0_10 => "0.10",
         }
+    }
+
+    /// The id of the NOOP that begins the [trial] of these rules, or continues it in a new term.
+    pub(crate) fn trial_id(self) -> String {
+        format!("trial-{}", self.oldest_reader())
     }
 
     /// The first release that knows these rules.
@@ -75,6 +80,7 @@ impl RulesVersion {
             V0_7 => Some(RecordType::Rules0_7),
             V0_8 => Some(RecordType::Rules0_8),
             V0_9 => Some(RecordType::Rules0_9),
+            V0_10 => Some(RecordType::Rules0_10),
         }
     }
 }
@@ -88,6 +94,11 @@ impl Now {
     /// Whether a server may serve clients under these rules.
     pub(crate) fn is_served(self) -> bool {
         self.has_rules(OLDEST_SERVED)
+    }
+
+    /// The rules that an upgrade begins next, unless they are in force. No upgrade skips [`OLDEST_SERVED`].
+    pub(crate) fn next_rules(self) -> RulesVersion {
+        if self.is_served() { NEWEST } else { OLDEST_SERVED }
     }
 
     /// Whether the history has been converted once, and whether the log has a MIGRATE. The rules of [`OLDEST_SERVED`] follow both.

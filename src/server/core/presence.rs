@@ -23,6 +23,7 @@ use crate::domain::{Incarnation, NodeId, RoomId, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::{Profile, SessionPresence};
 use crate::protocol::peer::contents::Passage;
+use crate::server::chat_state::sessions::SESSIONS_MAX;
 use crate::server::core::status::first_page;
 use crate::server::core::watchers::Watchers;
 
@@ -32,9 +33,6 @@ pub(crate) use session_info::SessionInfo;
 
 /// How long a lost session may take to reconnect before others are notified that it left.
 pub(crate) const GRACE: Duration = Duration::from_secs(4);
-
-/// The most sessions of one account, on all servers together: each gets a copy of what is said. The same on all servers, so it is no setting.
-pub(crate) const SESSIONS_MAX: usize = 50;
 
 /// The greatest connection count accepted from a client. This leaves room for later connections.
 const CONNECTION_MAX: u64 = NUMBER_MAX / 2;

@@ -25,6 +25,8 @@ pub(crate) struct Receiver {
     pub(crate) wants_context: bool,
     /// See [`Wishes::changed_people`].
     pub(crate) wants_changed_people: bool,
+    /// See [`Wishes::short_updates`].
+    pub(crate) wants_short_updates: bool,
     /// Whether a mention causes the notice ROOMS, which takes the queued frames along. Only then may frames wait.
     is_alerted: bool,
     /// `None` until the client has reported what it shows.
@@ -40,6 +42,7 @@ impl Receiver {
             wants_all_changes: wishes.all_changes,
             wants_context: wishes.context,
             wants_changed_people: wishes.changed_people,
+            wants_short_updates: wishes.short_updates,
             is_alerted: has_account && wishes.accepts(OptIn::Rooms),
             screen: None,
         }

@@ -27,6 +27,8 @@ pub(crate) fn make(intent: &Intent, servers: &Servers) -> Result<Plan, StartErro
     match intent {
         Intent::RemoveServer { id } => Ok(removals::of_server(id, servers)),
         Intent::EraseAccount { name } => removals::of_account(name, servers),
+        Intent::EraseFormer { name } => removals::of_former(name, servers),
+        Intent::DeleteRoom { room } => removals::of_room(room, servers),
         Intent::StopCertificates => removals::of_certificates(servers),
         Intent::TakeOver { from } => take_over::plan(*from, servers),
         Intent::MoveRooms { names, to } => sites::of_move(Class::Room, names, to, servers),

@@ -1,14 +1,16 @@
-//! The plans of the commands that remove a server, an account or the public certificates.
+//! The plans of the commands that remove a server, an account, a room or the public certificates.
 
 use crate::client::Operator;
 use crate::client::servers::Servers;
 use crate::client::status_query::ask;
 use crate::domain::NodeId;
 use crate::domain::ids::Name;
+use crate::domain::input::quantity::size_text;
 use crate::domain::plural::counted;
 use crate::error::StartError;
+use crate::protocol::Request;
 use crate::protocol::content::plan::Plan;
-use crate::protocol::content::resolve::{Prefer, Resolve, Resolved, Sought};
+use crate::protocol::content::resolve::{Prefer, Resolve, ResolveRequest, Resolved, Sought};
 use crate::protocol::content::{MemberContent, MemberRole, MemberStatus};
 
 /// How many further voters may fail among these `members`.
@@ -51,6 +53,40 @@ pub(super) fn of_account(name: &Name, servers: &Servers) -> Result<Plan, StartEr
             counted(meaning.messages, "message")
         ));
     }
+    Ok(plan)
+}
+
+pub(super) fn of_former(name: &Name, servers: &Servers) -> Result<Plan, StartError> {
+    let question = Resolve::one(Sought::Person, name, Prefer::Id).with_id("resolve");
+    let mut answer = servers.ask(|address, tls| ask::<Resolved>(address, &question, tls))?;
+    let Some(meaning) = answer.found.pop().filter(|meaning| meaning.has_namesake) else {
+        let veto = Some(format!("only one account has had the name {name}; leave out --owner"));
+        return Ok(Plan { veto, ..Plan::default() });
+    };
+    let mut plan = Plan::default();
+    plan.lose(format!(
+        "This deletes up to {} of a removed account for good, with its reactions and files.",
+        counted(meaning.messages, "message")
+    ));
+    plan.note(format!("The present account {name} stays, with its messages."));
+    Ok(plan)
+}
+
+pub(super) fn of_room(room: &Name, servers: &Servers) -> Result<Plan, StartError> {
+    let question = Request::Resolve(ResolveRequest::ContentsOf { contents_of: room.clone() })
+        .with_id("resolve");
+    let mut answer = servers.ask(|address, tls| ask::<Resolved>(address, &question, tls))?;
+    let contents = answer.found.pop().and_then(|meaning| meaning.contents).unwrap_or_default();
+    let mut plan = Plan::default();
+    plan.lose(format!(
+        "This deletes one room for good, with {}, {} of files, {}, {} and {}.",
+        counted(contents.messages, "message"),
+        size_text(contents.file_bytes),
+        counted(contents.members, "member"),
+        counted(contents.webhooks, "webhook"),
+        counted(contents.scheduled, "scheduled message"),
+    ));
+    plan.note(format!("Its id is {room}. No room can have that id again."));
     Ok(plan)
 }
 

@@ -322,10 +322,14 @@ impl Engine for LogEngine {
         is_used(&self.storage, core, room_id)
     }
 
+    fn is_listed(&self, session: &str, room_id: &str) -> bool {
+        self.storage.marks.follows(self.storage.people.account_of(session).0, room_id)
+    }
+
     fn may_know(&self, core: &Core, reader: Reader, room_id: &str) -> bool {
         let session = match reader {
             _ if partners(room_id).is_some() => return false,
-            Reader::Operator => return true,
+            Reader::Operator => return !self.storage.rooms.is_deleted(room_id),
             Reader::Session(session) => session,
             Reader::Stranger => "",
         };

@@ -29,8 +29,8 @@
 use std::collections::BTreeMap;
 use std::ops::Bound::Unbounded;
 
-use crate::domain::Index;
 use crate::domain::ids::partners;
+use crate::domain::{Index, RoomId};
 use crate::network::ConnId;
 use crate::protocol::Refusal;
 use crate::server::chat_state::Effect;
@@ -135,7 +135,9 @@ impl LogEngine {
 /// Creates the rooms that have messages, or last without them.
 fn create_rooms(storage: &ReplicatedStorage, core: &mut Core) {
     let lasting = storage.rights().lasting_rooms((Unbounded, Unbounded), usize::MAX, |_| true);
-    for room_id in storage.rooms().chain(lasting).filter(|room_id| partners(room_id).is_none()) {
+    let is_room =
+        |room_id: &&RoomId| partners(room_id).is_none() && !storage.rooms.is_deleted(room_id);
+    for room_id in storage.rooms().chain(lasting).filter(is_room) {
         core.create_room(room_id);
     }
 }
@@ -152,7 +154,7 @@ fn keep_while_used(storage: &ReplicatedStorage, core: &mut Core, room_id: &str) 
 /// Whether a room has messages or members, or is in the configuration. A conversation exists if it has messages.
 fn is_used(storage: &ReplicatedStorage, core: &Core, room_id: &str) -> bool {
     core.presence.count_in(room_id) > 0
-        || storage.messages.has_room(room_id)
+        || storage.messages.has_room(room_id) && !storage.rooms.is_deleted(room_id)
         || storage.rights().is_lasting(room_id)
         || core.config.rooms.iter().any(|name| name == room_id)
 }

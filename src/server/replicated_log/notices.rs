@@ -23,6 +23,8 @@ pub(super) struct Listeners {
     pub(super) event_readers: EventReaders,
     pub(super) watching: Watching,
     pub(super) known_people: KnownPeople,
+    /// The large rooms that have gained or lost a member since the last [look](Self::tell_changed_counts).
+    recounted: BTreeSet<RoomId>,
     /// The servers, as the last STATUS notice has listed them.
     servers: Vec<ServerStatus>,
     /// The lowest version of the live servers, in that notice.
@@ -80,6 +82,9 @@ impl Listeners {
         }
         let mut conns: BTreeSet<_> =
             users.iter().flat_map(|it| core.conns_of(core.presence.sessions_of(it))).collect();
+        for room_id in storage.marks.take_announced_rooms() {
+            conns.extend(unmuted_followers(storage, core, &room_id));
+        }
         for room_id in storage.marks.take_changed_rooms() {
             keep_while_used(storage, core, &room_id);
             if storage.rights().members(&room_id).len() <= PAGE_MEMBERS {
@@ -88,12 +93,36 @@ impl Listeners {
                         .iter()
                         .filter(|conn| accepts(core, **conn, OptIn::Presence)),
                 );
+            } else {
+                self.recounted.insert(room_id);
             }
         }
         if !conns.is_empty() {
             send(core, conns, &core.event(Event::RoomsChanged), step);
         }
     }
+
+    /// Tells the pages that show a large room that its number of members has changed. One notice covers all joins since the last call.
+    pub(super) fn tell_changed_counts(&mut self, core: &Core, step: &Step) {
+        for room_id in std::mem::take(&mut self.recounted) {
+            let shows = |receiver: &Receiver| receiver.is_page() && receiver.may_show(&room_id);
+            let conns =
+                core.conns_in(&room_id).into_iter().filter(|conn| core.is_receiver(*conn, shows));
+            send(core, conns, &core.event(Event::RoomsChanged), step);
+        }
+    }
+}
+
+/// The connections of the accounts that `@channel` mentions in `room_id`. Looks at the followers or at the clients, whichever are fewer.
+fn unmuted_followers(storage: &ReplicatedStorage, core: &Core, room_id: &str) -> Vec<ConnId> {
+    let followers = storage.marks.followers_of(room_id);
+    let is_unmuted = |user: &str| !storage.marks.has_muted(user, room_id);
+    if followers.len() < core.clients.len() {
+        let users = followers.iter().filter(|user| is_unmuted(user));
+        return users.flat_map(|user| core.conns_of(core.presence.sessions_of(user))).collect();
+    }
+    let clients = core.clients.values().filter(|client| followers.contains(&*client.user));
+    clients.filter(|client| is_unmuted(&client.user)).map(|client| client.conn).collect()
 }
 
 /// Whether the client of `conn` has asked for the notices of this `kind`.

@@ -111,8 +111,23 @@ impl Committed<'_> {
                 deliver(storage, core, room, (earlier, Receiver::batches_updates), step);
             }
             receivers.retain(|conn| accepts(core, *conn, OptIn::Update));
-            let frames = Frames::of_one(&update.to_frame());
-            deliver(storage, core, (room_id, receivers), (frames, Receiver::batches_updates), step);
+            let send = |receivers: Vec<ConnId>, update: &Message<Event>| {
+                if !receivers.is_empty() {
+                    let frames =
+                        (Frames::of_one(&update.to_frame()), Receiver::batches_updates as _);
+                    deliver(storage, core, (room_id, receivers), frames, step);
+                }
+            };
+            if let Event::Update(whole) = &update.content
+                && let Some(change) = whole.as_change()
+            {
+                let wants_change = |conn: &mut ConnId| {
+                    core.is_receiver(*conn, |receiver| receiver.wants_short_updates)
+                };
+                let change = update.carrying(Event::Update(change.into()));
+                send(receivers.extract_if(.., wants_change).collect(), &change);
+            }
+            send(receivers, &update);
         }
     }
 }

@@ -6,7 +6,6 @@ use crate::domain::Incarnation;
 use crate::network::ConnId;
 use crate::protocol::content::Hello;
 use crate::protocol::{Envelope, Message, RecordType, Refusal};
-use crate::server::chat_state::upgrade::trial::mark_id;
 use crate::server::settings::NodeConfig;
 use crate::server::test_cluster::{TestCluster, config};
 use crate::server::{Design, ServerNode};
@@ -26,12 +25,12 @@ fn restart(cluster: &mut TestCluster, start: u64, change: impl Fn(Message) -> Me
     }
 }
 
-/// Servers that have just started on a log in which a NOOP with the id `noop_id` stands for the `RULES_0_9`.
+/// Servers that have just started on a log in which a NOOP with the id `noop_id` stands for the `RULES_0_10`.
 fn old_chat(noop_id: &str) -> TestCluster {
     let mut cluster = TestCluster::default();
     IDS.iter().for_each(|id| cluster.start_with_log(config_of(id, 1), Vec::new()));
     cluster.advance(3000);
-    assert_eq!(states(&cluster), [("0.9", true); 3]);
+    assert_eq!(states(&cluster), [("0.10", true); 3]);
     restart(&mut cluster, 2, |record| {
         let Message { seq, timestamp, .. } = record;
         let noop = Message {
@@ -40,7 +39,7 @@ fn old_chat(noop_id: &str) -> TestCluster {
             term: record.term.clone(),
             ..Message::of(RecordType::Noop, "")
         };
-        if record.record_type() == RecordType::Rules0_9 { noop.with_id(noop_id) } else { record }
+        if record.record_type() == RecordType::Rules0_10 { noop.with_id(noop_id) } else { record }
     });
     cluster
 }
@@ -71,7 +70,7 @@ fn no_server_is_ready_before_the_leader_has_ended_the_old_rules() {
 
 #[test]
 fn a_trial_of_0_9_keeps_its_way_back_until_the_operator_finishes_it() {
-    let mut cluster = old_chat(&mark_id());
+    let mut cluster = old_chat("trial-0.9");
     for start in 3..6 {
         cluster.advance(5000);
         assert_eq!(states(&cluster), [("0.5", false); 3], "before start {start}");

@@ -1,5 +1,6 @@
 // The forms with which an admin removes or erases an account. They do what `roundtable user remove` does: src/cli/user.rs.
 
+import { people } from "../model/people.js";
 import { ask } from "../model/state.js";
 import { say } from "../shell/notice.js";
 import { confirmed, form, hint } from "../widgets/dialog.js";
@@ -22,11 +23,13 @@ export function removalForms(admin, { name, login }) {
   const user = `@${name}`;
   /** @type {(kind: "remove" | "erase", verb: string, about: string, consequence: () => string | Promise<string>) => HTMLFormElement} */
   const removal = (kind, verb, about, consequence) => form({ name: kind, verb }, [hint(about)], async () => {
+    await people.learn([name]);
     const sentences = [
       kind === "erase"
         ? t("Erase {{user}} with all its messages? Its sessions end, and its tokens and webhooks stop working.", { user })
         : t("Remove {{user}} for good? Its sessions end, and its tokens and webhooks stop working.", { user }),
       await consequence(),
+      kind === "erase" && people.accounts.get(name)?.since && t("A removed account had this name before. Its messages stay, and only an operator can erase them."),
       login === "sign-on" && t("The next single sign-on makes a new account. To keep this person out, disable the account instead."),
     ];
     if (!(await confirmed(sentences.filter(Boolean).join("\n\n"), verb))) return undefined;

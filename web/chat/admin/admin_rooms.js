@@ -1,9 +1,13 @@
-// The view in which an admin lists the rooms, archives them, and opens them again.
+// The view in which an admin lists the rooms, archives them, opens them again, and deletes them.
 
 import { askDirectory, isArchived, labelOf, sizeOf } from "../model/directory.js";
+import { home } from "../model/home.js";
+import { LOBBY } from "../model/roster.js";
+import { deleteRoom } from "../shell/room_deletion.js";
+import { warn } from "../shell/notice.js";
 import { chat } from "../model/state.js";
 import { isolated } from "../text/text.js";
-import { confirmed, form, hint } from "../widgets/dialog.js";
+import { button, confirmed, form, hint } from "../widgets/dialog.js";
 import { element } from "../widgets/dom.js";
 import { paged, searchField } from "../widgets/paged.js";
 import { t, tc, tn } from "../text/language.js";
@@ -50,5 +54,10 @@ function archiveForm(admin, room) {
     made.querySelector("button")?.replaceChildren(verb());
     return undefined;
   });
+  const remove = async () => {
+    const isDeleted = await deleteRoom(id, `#${labelOf(id)}`).catch(({ reason }) => warn(t("The room was not changed: {{reason}}.", { reason })));
+    if (isDeleted) made.remove();
+  };
+  if (home.hasRules && id !== LOBBY) made.querySelector("button")?.after(button(t("Delete"), remove, "quiet"));
   return made;
 }

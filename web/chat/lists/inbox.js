@@ -6,7 +6,7 @@ import { changed, chat } from "../model/state.js";
 import { notify, readOut } from "../shell/attention.js";
 import { follow, isLooking, threadPanel, titleOf } from "../shell/navigation.js";
 import { say } from "../shell/notice.js";
-import { formatNumber, t, tc } from "../text/language.js";
+import { formatNumber, t, tc, tn } from "../text/language.js";
 import { isolated } from "../text/text.js";
 import { shortTime } from "../text/times.js";
 import { element } from "../widgets/dom.js";
@@ -39,9 +39,16 @@ const isSeen = ({ room_id: id, thread }) => (thread ? threadPanel.isLooking(thre
 /** @param {Item} item */
 const jumpTo = ({ room_id: id, message }) => follow({ id, seq: message?.seq });
 
+/** The row of a reply stands for its whole thread. @param {Item} item @returns {number} */
+const unreadRepliesOf = ({ room_id: id, thread, reason }) => (reason === "reply" && chat.rooms.get(id)?.threads.get(thread)) || 0;
+
+/** @param {Item} item */
+const isUnreadMention = (item) => !item.is_read && item.reason !== "reply";
+
 /** @param {Item} item */
 function build(item) {
-  const head = { label: sentenceOf(item), badge: !item.is_read && tc("unread", "new") };
+  const count = unreadRepliesOf(item);
+  const head = { label: sentenceOf(item), badge: !item.is_read && (count > 1 ? tn("{{count}} new", "{{count}} new", { count }) : tc("unread", "new")) };
   return item.message ? answerable(item.message, head, item.thread) : entry({ ...head, open: () => jumpTo(item) }, element("small", {}, shortTime(item.ms)));
 }
 
@@ -53,10 +60,13 @@ export const mentionsList = () => ({
   name: "inbox",
   title: t("Inbox"),
   empty: t("Mentions of you, replies in your threads, invitations and reminders appear here."),
-  state: () => [version, ...revisions.values()],
+  state: () => [version, ...revisions.values(), ...[...chat.rooms.values()].map((room) => room.unreadReplies)],
   async load(pages) {
-    const { found, hasMore } = await firstPages("INBOX", pages);
-    return { rows: found.map((item) => ({ shows: item, build: () => build(item) })), hasMore };
+    const all = await firstPages("INBOX", pages);
+    // The unread mentions come first, also those that are older than these pages.
+    const mentions = all.hasMore ? await firstPages("INBOX", pages, undefined, { unread_mentions: true }) : { found: all.found.filter(isUnreadMention), hasMore: false };
+    const items = [...mentions.found, ...(mentions.hasMore ? [] : all.found.filter((item) => !isUnreadMention(item)))];
+    return { rows: items.map((item) => ({ shows: [item, unreadRepliesOf(item)], build: () => build(item) })), hasMore: all.hasMore };
   },
 });
 
@@ -81,7 +91,8 @@ export class Inbox {
     if (!page) return;
     const unread = page.found.filter((item) => !item.is_read);
     this.unread = unread;
-    this.#hasMore = page.hasMore && unread.length === page.found.length;
+    const listed = [...chat.rooms.values()].filter((room) => !room.isConversation).reduce((sum, room) => sum + room.mentions, 0);
+    this.#hasMore = page.hasMore && (unread.length === page.found.length || listed > unread.filter(isUnreadMention).length);
     version += 1;
     const invitations = unread.filter((item) => item.reason === "invitation");
     for (const item of invitations) chat.roster?.enter(item.room_id).noteEvent(item.ms);

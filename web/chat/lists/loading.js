@@ -12,16 +12,17 @@ export const noteRevision = (room) => revisions.set(room, (revisions.get(room) ?
 
 /**
  * The first `pages` of an answer, with the names of their people and rooms known.
- * @param {"INBOX" | "MARKED"} type @param {number} pages @param {string} [room] @returns {Promise<{found: any[], hasMore: boolean}>}
+ * @param {"INBOX" | "MARKED"} type @param {number} pages @param {string} [room] @param {{unread_mentions?: boolean}} [filter]
+ * @returns {Promise<{found: any[], hasMore: boolean}>}
  */
-export async function firstPages(type, pages, room) {
+export async function firstPages(type, pages, room, filter = {}) {
   /** @type {any[]} */
   const found = [];
   /** @type {number | undefined} */
   let before;
   for (let page = 0; page < pages && (page === 0 || before); page += 1) {
     /** @type {Partial<import("../../protocol.d.ts").InboxPage & import("../../protocol.d.ts").HistoryPage>} */
-    const answer = await ask(type, { before }, room);
+    const answer = await ask(type, { before, ...filter }, room);
     found.push(...(answer.items ?? answer.messages ?? []));
     before = answer.next;
   }

@@ -121,12 +121,15 @@ function messagesOf({ room, listed }) {
   return listed.map((said, at) => {
     const [root, above] = [rootOf(room, said), listed[at - 1]];
     const followsThread = root > 0 && above !== undefined && (rootOf(room, above) || above.seq) === root;
+    // The last reply stands for its whole thread.
+    const count = root > 0 && !listed.slice(at + 1).some((later) => rootOf(room, later) === root) ? (room.threads.get(root) ?? 0) : 0;
+    const note = count > 1 ? tn("In a thread with {{count}} new reply", "In a thread with {{count}} new replies", { count }) : t("In a thread");
     const build = () => {
       const row = answerable(said, { label: root ? t("In a thread") : t("Show") }, root || undefined, followsThread);
-      if (root) row.querySelector(".head")?.setAttribute("data-note", t("In a thread"));
+      if (root) row.querySelector(".head")?.setAttribute("data-note", note);
       return row;
     };
-    return { shows: [said.seq, said.content, followsThread], build };
+    return { shows: [said.seq, said.content, followsThread, note], build };
   });
 }
 

@@ -27,7 +27,7 @@ const TEXT_MAX = 3000;
 // How many users a reaction and a thread name.
 const REACTORS_MAX = 20;
 const REPLIERS_MAX = 3;
-// The servers remember this many of the people who have replied.
+// The servers name this many of the people who have replied.
 const PARTICIPANTS_MAX = 100;
 
 /** @param {number} at @returns {object} the properties of a `time` element */
@@ -81,14 +81,17 @@ export class MessageView {
     const { sender, text, isMine, seq } = message;
     const details = room.detailsOf(seq);
     const unread = room.threads.get(seq);
-    const name = nameOf(sender);
+    // Older versions have given the name of a removed account to another person.
+    const isFormer = seq < people.accounts.get(sender)?.since;
+    const [name, mark] = isFormer ? [sender, t("former member")] : [nameOf(sender), markOf(sender)];
     const state = isMine && text !== null ? this.hooks.stateOf(message) : "";
-    const status = statusTextOf(sender);
+    const status = isFormer ? "" : statusTextOf(sender);
     const title = `@${sender} ${status}`.trim();
     if (this.#differs("status", status)) Object.assign(this.status, { textContent: status, title: status });
     if (this.#differs("name", name, title)) Object.assign(this.name, { textContent: name, title });
-    if (this.#differs("mark", markOf(sender))) this.mark.textContent = markOf(sender);
-    dress(this.node, sender);
+    if (this.#differs("mark", mark)) this.mark.textContent = mark;
+    if (isFormer) delete this.name.dataset.person;
+    dress(this.node, sender, isFormer);
     const written = details?.written_ms;
     if (written && this.#differs("time", written)) this.head.lastElementChild?.replaceWith(element("time", labelsOf(written)));
     if (this.#differs("poll", text)) this.#readPoll();
@@ -126,7 +129,7 @@ export class MessageView {
     if (!this.#poll) return;
     const mayVote = Boolean(this.message.seq && this.hooks.offers(this.message).react);
     if (!this.#differs("votes", this.#poll, details, mayVote, people.version)) return;
-    this.#poll.show(details?.reactions ?? [], { me: this.room.me, mayVote, listed: (names) => listed(names, REACTORS_MAX) });
+    this.#poll.show(details ?? {}, { me: this.room.me, mayVote, listed: (names) => listed(names, REACTORS_MAX) });
   }
 
   #differs(part, ...values) {
@@ -144,6 +147,13 @@ export class MessageView {
     if (text === null) {
       body.classList.remove("large");
       body.replaceChildren(t("This message was deleted."));
+      return;
+    }
+    const readers = room.detailsOf(message.seq)?.readers;
+    node.classList.toggle("readers", readers !== undefined);
+    if (readers) {
+      body.classList.remove("action");
+      body.replaceChildren(readers === "everybody" ? t("This room is public now. Everybody in this chat can read it, also the earlier messages.") : t("This room is private now. Only its members and admins can read it."));
       return;
     }
     const call = !this.#cards.quotation && callIn(text);
@@ -259,12 +269,14 @@ export class MessageView {
     return this.row;
   }
 
-  #replies({ replies, repliers = [] }, unread) {
+  #replies({ replies, repliers = [], replier_count: replierCount = 0 }, unread) {
     this.link ??= element("button", { type: "button", className: "replies", onclick: () => this.hooks.reply(this.message) });
     const news = unread ? [element("span", { className: "badge" }, tn("{{count}} new", "{{count}} new", { count: unread })), " "] : [];
     const count = tn("{{count}} reply", "{{count}} replies", { count: replies });
-    const mayBeMore = repliers.length >= PARTICIPANTS_MAX && replies > repliers.length;
-    const names = mayBeMore ? t("at least {{number}} people", { number: repliers.length }) : listed(repliers, REPLIERS_MAX);
+    // Older versions have not counted the others.
+    const mayBeMore = repliers.length >= PARTICIPANTS_MAX && replies > repliers.length && replierCount === 0;
+    const all = repliers.concat(Array(Math.max(0, replierCount - repliers.length)).fill(""));
+    const names = mayBeMore ? t("at least {{number}} people", { number: repliers.length }) : listed(all, REPLIERS_MAX);
     this.link.replaceChildren(element("span", {}, count), " ", ...news, element("small", {}, names));
     return this.link;
   }

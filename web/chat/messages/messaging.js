@@ -10,6 +10,7 @@ import { withEmoji } from "../text/emoji.js";
 import { copyLink } from "./jump.js";
 import { awaitLink, followEdit } from "./late_link.js";
 import { warnOfMissed } from "./missed.js";
+import { confirmed } from "../widgets/dialog.js";
 import { pollIn } from "./polls.js";
 import { warn } from "../shell/notice.js";
 import { sendWithFiles, uploadAgain, uploadOf } from "../files/pending_files.js";
@@ -56,13 +57,19 @@ function retry(id) {
 const hasWords = (text) => actionOf(text) === undefined || text.includes("\u0001ACTION ");
 const isWritable = () => people.isTeam && !chat.present.whyNoWriting;
 // An edit of a poll would change the meaning of its votes.
-const mayEdit = ({ isMine, id, seq, text }) => isWritable() && isMine && seq && text !== null && hasWords(text) && !callIn(text) && !pollIn(text) && chat.session.mayDelete(id);
+const mayEdit = ({ isMine, id, seq, text }) => isWritable() && isMine && seq && text !== null && hasWords(text) && !callIn(text) && !pollIn(text) && !chat.present.detailsOf(seq)?.readers && chat.session.mayDelete(id);
 
 const removeMessage = (room, { id, seq }) => act(chat.session.change("DELETE", room, { target: id, index: seq }));
 
 /** @param {string} room @param {{seq: number, text: string}} message */
 function removePreview(room, { seq, text }) {
   ask("EDIT", { index: seq, text: wordsOf(text), remove_preview: true }, room).catch(({ reason }) => warn(t("The message was not changed: {{reason}}.", { reason })));
+}
+
+/** @param {string} room @param {{seq: number, text: string}} message */
+async function closePoll(room, { seq, text }) {
+  if (!(await confirmed(t("Close this poll? Nobody can vote or change a vote afterwards."), t("Close the poll")))) return;
+  await ask("EDIT", { index: seq, text: wordsOf(text), close_poll: true }, room).catch(({ reason }) => warn(t("The message was not changed: {{reason}}.", { reason })));
 }
 
 function edit(composer, room, message, text = commentOf(message.text)) {
@@ -117,7 +124,9 @@ export async function pickReaction(id, message, button) {
 function marksOf({ sender, seq, text }) {
   const room = chat.present;
   const [isPinned, isSaved] = [room.detailsOf(seq)?.pinned === true, home.saved.has(seq)];
+  const mayClose = home.hasRules && isWritable() && sender === room.me && pollIn(text ?? "") !== undefined && !room.detailsOf(seq)?.poll?.closed;
   return [
+    mayClose && ["close-poll", t("Close the poll"), () => closePoll(room.id, { seq, text })],
     isWritable() && ["pin", isPinned ? t("Unpin") : t("Pin for everybody"), () => pin(room.id, seq, isPinned)],
     ["save", isSaved ? t("Remove from saved") : t("Save for later"), () => mark(room.id, "saved", seq, isSaved)],
     ["later", t("Remind me of this"), () => remindOf(room.id, { sender, seq, text })],
@@ -155,7 +164,7 @@ export function messageHooks(composer, openThread) {
       edit: mayEdit(message),
       copy: true,
       others: home.isKept,
-      delete: message.isMine ? chat.session.mayDelete(message.id) : isModerator(chat.present),
+      delete: !chat.present.detailsOf(message.seq)?.readers && (message.isMine ? chat.session.mayDelete(message.id) : isModerator(chat.present)),
     }),
     marks: marksOf,
     pick: (message, button) => pickReaction(chat.present.id, message, button),

@@ -33,20 +33,3 @@ export function pollIn(text) {
   const [question, ...options] = lines.map((line, at) => line.slice(signs[at].length + 1));
   return { question, options, allowsSeveral };
 }
-
-/**
- * An older client lets a person choose several options where only one is allowed. Reactions have no order, so none of those votes counts.
- * @param {Poll} poll @param {{emoji: string, by: string[]}[]} reactions @param {string} me
- * @returns {{voters: string[][], total: number, uncounted: string[], own: string[]}} the voters of each option, the number of people who count, and the emoji that `me` has chosen
- */
-export function tally({ options, allowsSeveral }, reactions, me) {
-  const choosers = options.map((_, at) => reactions.find(({ emoji }) => emoji === NUMBERS[at])?.by ?? []);
-  const [everybody, uncounted] = [new Set(), new Set()];
-  for (const name of choosers.flat()) (everybody.has(name) && !allowsSeveral ? uncounted : everybody).add(name);
-  return {
-    voters: choosers.map((names) => names.filter((name) => !uncounted.has(name))),
-    total: everybody.size - uncounted.size,
-    uncounted: [...uncounted],
-    own: NUMBERS.filter((_, at) => choosers[at]?.includes(me)),
-  };
-}

@@ -15,9 +15,13 @@ import { ask, changed, chat } from "../model/state.js";
 import { Timeline } from "./timeline.js";
 import { tellTyping, whoTypes } from "./typing.js";
 
+// How many replies are loaded before the first unread one, and how many more when the user scrolls up.
+const LEAD = 50;
+
 class Thread extends Room {
   isThread = true;
-  asked = Infinity;
+  // The index at which the loaded messages begin, unless that is the root.
+  #earlier;
   // The index of the last reply that the servers know to be read, and whether they are being told.
   readUpTo = 0;
   isTelling = false;
@@ -37,28 +41,54 @@ class Thread extends Room {
   }
 
   covers(seq) {
-    return seq === this.root;
+    return seq === this.root && this.isComplete;
   }
 
   isUnread({ seq, isMine }) {
     return !isMine && seq >= this.newFrom?.seq && seq > this.readUpTo;
   }
 
-  async load() {
+  /** Loads the unread replies, those from the index `target` on, and a few before them. @param {number} [target] */
+  async load(target) {
     // Only a member gets it.
     await chat.roster.admitted(this.id);
-    const chats = [];
-    let after;
-    do {
-      const page = await ask("THREAD", { index: this.root, after }, this.id);
-      chats.push(...page.messages);
-      after = page.next;
-    } while (after);
-    this.addHistory(chats);
     const unread = this.room.threads.get(this.root);
+    const read = this.room.listing?.threads?.find(({ index }) => index === this.root)?.read_index;
+    const first = Math.min(read ?? Infinity, (target ?? Infinity) - 1);
+    // Without a listing, the page has counted the unread replies by itself.
+    let page = await ask("THREAD", first < Infinity ? { index: this.root, after: first, lead: LEAD } : { index: this.root, lead: LEAD + (unread ?? 0) }, this.id);
+    const [chats, earlier] = [[...page.messages], page.earlier];
+    while (page.next) {
+      page = await ask("THREAD", { index: this.root, after: page.next }, this.id);
+      chats.push(...page.messages);
+    }
+    this.#addPage(chats, earlier);
     if (!unread) return;
     this.unread = unread;
-    this.newFrom = this.messages.filter(({ seq, isMine }) => seq !== this.root && !isMine).slice(-unread)[0];
+    const others = this.messages.filter(({ seq, isMine }) => seq !== this.root && !isMine);
+    this.newFrom = others.find(({ seq }) => seq > read) ?? others.slice(-unread)[0];
+  }
+
+  /** Resolves to the number of messages that were added before the others. */
+  async loadOlder() {
+    this.isLoading = true;
+    let page = await ask("THREAD", { index: this.root, after: this.#earlier - 1, lead: LEAD }, this.id);
+    const [chats, earlier] = [[...page.messages], page.earlier];
+    // A page of long messages ends early.
+    while (page.next < this.#earlier && chats.length < LEAD) {
+      page = await ask("THREAD", { index: this.root, after: page.next }, this.id);
+      chats.push(...page.messages);
+    }
+    return this.#addPage(chats, earlier);
+  }
+
+  /** @param {object[]} chats @param {number | undefined} earlier */
+  #addPage(chats, earlier) {
+    const { unread, newFrom } = this;
+    this.#earlier = earlier;
+    const count = this.addHistory(chats, earlier ? 0 : Infinity);
+    Object.assign(this, { unread, newFrom });
+    return count;
   }
 }
 
@@ -76,7 +106,7 @@ export class ThreadPanel {
       page: (direction) => this.timeline.page(direction),
       focusNew: () => this.timeline.focusNew(),
     });
-    this.timeline = new Timeline($("thread-scroller"), $("thread-messages"), messageHooks(this.composer));
+    this.timeline = new Timeline($("thread-scroller"), $("thread-messages"), { ...messageHooks(this.composer), older: () => this.#loadOlder() });
     $("thread-close").onclick = () => this.close();
     $("thread-follow").onclick = () => mark(this.thread.id, "followed", this.thread.root, this.thread.follows);
     NARROW.addEventListener("change", changed);
@@ -108,13 +138,19 @@ export class ThreadPanel {
     this.timeline.show(thread);
     focusOn($("thread"));
     changed();
-    const error = await thread.load().catch((error) => error);
+    const error = await thread.load(target).catch((error) => error);
     if (thread !== this.thread) return;
     if (error) {
       this.close();
       warn(t("The thread cannot be shown: {{reason}}.", { reason: error.reason }));
     } else this.timeline.show(thread, target);
     changed();
+  }
+
+  async #loadOlder() {
+    const { thread } = this;
+    const count = await thread.loadOlder().catch(({ reason }) => warn(t("The thread cannot be shown: {{reason}}.", { reason })));
+    if (thread === this.thread && count !== undefined) this.timeline.grew(count);
   }
 
   close() {

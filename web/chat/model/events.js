@@ -2,6 +2,7 @@
 
 import { publish } from "./news.js";
 import { outdatedCopies } from "./offline_copy.js";
+import { withReactionsOf } from "./reactions.js";
 import * as questions from "../session/questions.js";
 import { CONVERSATIONS_MAX } from "./roster.js";
 import { conversation, partner } from "../session/session_state.js";
@@ -29,10 +30,10 @@ function onJoined({ room, replay, gap, topic, readUntil, readIndex }) {
   recount(RECOUNT_MS);
 }
 
-function onClosed({ room, code, reason, kickedBy }) {
+function onClosed({ room, code, reason, cause, kickedBy }) {
   const known = chat.rooms.get(room);
   chat.roster.lose(room, kickedBy !== undefined || known === chat.present);
-  publish("closed", { id: room, room: known, code, reason, kickedBy });
+  publish("closed", { id: room, room: known, code, reason, cause, kickedBy });
 }
 
 function onHistory({ room, messages, asked }) {
@@ -92,6 +93,7 @@ export async function tellOfLast(room) {
 
 function onUpdated({ room, update }) {
   const { seq, sender_id: name, message_id: id, content } = update;
+  if (content?.reactions_of) content.reactions = withReactionsOf(chat.rooms.get(room)?.detailsOf(seq)?.reactions ?? [], content.reactions_of, content.reactions ?? []);
   chat.rooms.get(room)?.updates.set(seq, update);
   if (typeof content?.text === "string") {
     chat.rooms.get(room)?.edit(name, id, content.text);

@@ -23,6 +23,10 @@ const fresh = () => ({
   isKept: false,
   /** Whether a link to a message needs its stamp, because other sites have other indexes. */
   hasStamps: false,
+  /** Whether the upgrade to 0.10 is finished. */
+  hasRules: false,
+  /** Whether visitors without an account can read the public rooms. */
+  hasGuests: false,
   /** For an admin: whether somebody else was invited, and whether history was imported. */
   hasInvited: false,
   hasImported: false,
@@ -77,6 +81,7 @@ async function load() {
   if (home.version === 0) home.onFirstAnswer?.(answer);
   if (!answer.upgrade) publish("noTrial", {});
   Object.assign(home, { hasInvited: answer.has_invited === true, hasImported: answer.has_imported === true, linkPreviews: answer.link_previews });
+  Object.assign(home, { hasRules: answer.has_rules_0_10 === true, hasGuests: answer.has_guests === true });
   const emoji = new Map(Object.entries(answer.emoji ?? {}).map(([name, file]) => [`:${name}:`, file]));
   if (String([...emoji]) !== String([...home.emoji])) home.emoji = emoji;
   if (JSON.stringify(Object.entries(groups)) !== JSON.stringify([...home.groups])) home.groups = new Map(Object.entries(groups));

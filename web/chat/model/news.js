@@ -24,7 +24,7 @@
  * @property {{id: string, update: {seq: number, sender_id: string, message_id: string, position?: number, content?: import("../../protocol.d.ts").Update}}} updated
  * @property {{id: string, sender: string, messageId: string, seq: number}} deleted
  * @property {{room: Room}} gap some messages are on a server that is gone
- * @property {{id: string, room?: Room, code: string, reason: string, kickedBy?: string}} closed the servers do not let the user into a room
+ * @property {{id: string, room?: Room, code: string, reason: string, cause?: string, kickedBy?: string}} closed the servers do not let the user into a room
  * @property {object} noTrial no upgrade is on trial, or the user is not an admin
  * @property {{room: Room, by: string, user: string, reason: string}} kicked
  * @property {{id: string, reason: string}} followRefused

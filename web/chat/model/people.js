@@ -69,7 +69,7 @@ class People {
 
   /** Takes an answer. @param {Person[]} found @param {string[]} [asked] the others of these have no account */
   add(found, asked = found.map(({ name }) => name)) {
-    const names = () => JSON.stringify(asked.map((name) => this.accounts.has(name) && [this.accounts.get(name).display_name, markOf(name)]));
+    const names = () => JSON.stringify(asked.map((name) => this.accounts.has(name) && [this.accounts.get(name).display_name, this.accounts.get(name).since, markOf(name)]));
     const before = names();
     for (const name of asked) {
       this.accounts.delete(name);

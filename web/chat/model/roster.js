@@ -150,6 +150,13 @@ export class Roster {
     else unfollow();
   }
 
+  /** Closes `room` in this page. It returns with the next list, unless it is gone. @param {Room} room */
+  close({ id }) {
+    this.#chosen.delete(id);
+    this.#drop(id);
+    this.gone(id);
+  }
+
   /**
    * The servers do not let the user into a room. One that is closed only for now, by a limit or a key, stays on the account's list.
    * @param {string} id @param {boolean} isFinal

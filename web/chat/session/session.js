@@ -11,6 +11,7 @@
 
 import { READERS } from "./answers.js";
 import { Detours } from "./detours.js";
+import * as questions from "./questions.js";
 import { siteUrlOf } from "./refusals.js";
 import { Requests, isSentOnce } from "./requests.js";
 import { beginResume, endResume, sharePosition } from "./resumption.js";
@@ -82,7 +83,7 @@ export class Session {
     this.connections += 1;
     const { secret, since, connections: connection } = this;
     const [password, new_password] = this.hasAccount ? [] : [this.password, this.chosen];
-    const content = { secret, since, connection, password, new_password, ...this.factor, after: this.#private.position, accepts: ACCEPTS, changed_people: true };
+    const content = { secret, since, connection, password, new_password, ...this.factor, after: this.#private.position, accepts: ACCEPTS, changed_people: true, short_updates: true };
     this.#ask({ type: "CLIENT_JOIN", sender_id: this.name, content }, { kind: "hello" });
     return this.#done();
   }
@@ -120,7 +121,7 @@ export class Session {
       this.#rooms.set(room, view);
     }
     if (this.isOnline && (replay === "first" || view.joined)) {
-      this.#ask({ type: "JOIN_ROOM", room_id: room, content: { history } }, { kind: "join", room, replay });
+      this.#ask({ type: "JOIN_ROOM", room_id: room, content: replay === "first" ? view.joinContent(false) : { history } }, { kind: "join", room, replay });
     }
     return this.#done();
   }
@@ -370,7 +371,8 @@ export class Session {
     const history = view.begin(replay, Number(content?.history) || 0, position);
     const { topic, read_until: readUntil, read_up_to: readIndex } = content ?? {};
     this.#tell("joined", { room, replay, gap: content?.gap !== undefined, topic, readUntil, readIndex });
-    if (history && (view.historyWanted > 0 || replay === "again")) this.#tell("history", { room, ...history });
+    if (content?.left_out) this.#ask(...questions.history(room, view.historyWanted));
+    else if (history && (view.historyWanted > 0 || replay === "again")) this.#tell("history", { room, ...history });
     this.#detours.joined(room);
     this.#flush();
     this.#finishResume();
@@ -416,7 +418,7 @@ export class Session {
       this.#move(reason);
     } else if (isHello) this.#end(code, reason, siteUrl);
     else if (request?.message) this.#refuse(request, code, reason);
-    else if (request) this.#onJoinRefused(request, code, reason);
+    else if (request) this.#onJoinRefused(request, code, reason, content?.cause);
     else if (this.unsent.refuse(id, reason)) this.#tell("refused", { id, chat: this.unsent.get(id) });
     else if (code === "FRAME_TOO_LONG" && this.unsent.refuseLongest(reason)) this.#move(reason);
     // An error with an unknown id answers a request from before a reconnect, and is ignored.
@@ -452,12 +454,12 @@ export class Session {
     else this.#tell("refused", { reason });
   }
 
-  #onJoinRefused({ kind, room, replay }, code, reason) {
+  #onJoinRefused({ kind, room, replay }, code, reason, cause) {
     if (kind !== "join" || replay === "again") return;
     this.#rooms.delete(room);
     // These messages waited for the room, and would wait for ever.
     this.unsent.refuseRoom(room, reason);
-    this.#tell("closed", { room, code, reason });
+    this.#tell("closed", { room, code, reason, cause });
     this.#finishResume();
   }
 

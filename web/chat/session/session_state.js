@@ -183,7 +183,7 @@ export class RoomView {
   }
 
   joinContent(acceptGap) {
-    if (this.position === undefined) return { history: this.historyWanted };
+    if (this.position === undefined) return { history: this.historyWanted, ...(this.historyWanted > 0 && { unless_replies: true }) };
     return { after: this.position, accept_gap: acceptGap || undefined };
   }
 

@@ -75,10 +75,10 @@ function onDeleted({ id, sender, messageId, seq }) {
 }
 
 /** @param {News["closed"]} news */
-function onClosed({ id, room, code, reason: given, kickedBy }) {
+function onClosed({ id, room, code, reason: given, cause, kickedBy }) {
   const reason = kickedBy ? `${t("{{name}} removed you.", { name: isolated(nameOf(kickedBy)) })} ${isolated(given)}` : given;
   const wasJumping = jump.excerpt?.id === id && !jump.excerpt.isOpened;
-  const isShutOut = room?.isOpened && code === "NOT_ALLOWED";
+  const isShutOut = room?.isOpened && code === "NOT_ALLOWED" && cause !== "deleted_room";
   const sentence = isShutOut ? t("You are no longer in {{room}}. It is only for those who are invited.", { room: room.title }) : t("{{room}}: {{reason}}", { room: room?.title ?? titleOf(id), reason });
   // The servers end the connection of a user who loses a room. The news of the next connection must not replace this.
   if (!wasJumping) setTimeout(warn, 0, sentence);

@@ -12,15 +12,18 @@ import { leaveRoom, mayInvite, open, showInvitation, showPollDialog } from "./na
 import { say, warn } from "./notice.js";
 import { showMemberList } from "./member_list.js";
 import { ask, chat, isModerator } from "../model/state.js";
-import { t, tc } from "../text/language.js";
+import { formatNames, t, tc } from "../text/language.js";
 import { formatted } from "../text/formatted.js";
 import { isolated } from "../text/text.js";
+import { LOBBY } from "../model/roster.js";
 import { mayMove } from "../model/sections.js";
 import { showMoveMenu } from "./section_menus.js";
 import { showWriters } from "./writers.js";
 
 /** @typedef {import("../model/rooms.js").Room} Room @typedef {import("../widgets/dialog.js").Item} Item */
 
+// How many members a question names.
+const NAMES_MAX = 10;
 const NOTIFY = { all: tc("notify me of", "all messages"), mentions: tc("notify me of", "mentions"), nothing: tc("notify me of", "nothing (mute)") };
 
 /** @param {Room} room @param {object} change of ROOM @param {string} done @param {[string, string]} [question] asked first, with its button @returns whether it is changed */
@@ -32,12 +35,29 @@ async function set(room, change, done, question) {
   return !refusal;
 }
 
+/** @param {Room} room @returns {Promise<string>} the question before it becomes private, which names its members */
+async function toPrivate({ id, title, listing }) {
+  const { people: first } = await ask("ROSTER", {}, id).catch(() => ({ people: [] }));
+  const shown = first.map(({ name, display_name: shownName }) => isolated(shownName || name));
+  const names = formatNames(shown.concat(Array(Math.max(0, (listing.members ?? 0) - shown.length)).fill("")), Math.min(NAMES_MAX, shown.length));
+  const question = t("Make {{room}} private? Its members stay, and others need an invitation. Admins can read private rooms.", { room: isolated(title) });
+  return shown.length > 0 ? `${question}\n\n${t("Its members are {{names}}.", { names })}` : question;
+}
+
+/** @param {Room} room */
+async function remove({ id, title }) {
+  const { deleteRoom } = await import("./room_deletion.js");
+  await deleteRoom(id, title).catch(({ reason }) => warn(t("The room was not changed: {{reason}}.", { reason })));
+}
+
 /** @param {Room} room @returns {(Item | false)[]} */
 function settings(room) {
   const { isLocked, isArchived, listing } = room;
   const values = { room: isolated(room.title) };
-  const toPublic = t("Make {{room}} public? Everybody can then read all its messages, also the earlier ones.", values);
-  const toPrivate = t("Make {{room}} private? Its members stay, and others need an invitation. Admins can read private rooms.", values);
+  const toPublic = [
+    t("Make {{room}} public? Everybody can then read all its messages, also the earlier ones.", values),
+    home.hasGuests ? t("That means all people and bots in this chat except restricted guests, and visitors without an account.") : t("That means all people and bots in this chat except restricted guests."),
+  ].join("\n\n");
   const toArchive = t("Archive {{room}}? Its messages stay, but nobody can write there until it is opened again.", values);
   return listing.only_describes ? [] : [
     chat.role === "admin" && (listing.default
@@ -46,11 +66,12 @@ function settings(room) {
     chat.role === "admin" && listing.default === true && ["everybody", t("Add all colleagues"), async () => (await offerToAll(room)) || say(t("Everybody is in {{room}}.", values))],
     isLocked
       ? ["private", t("Make it public"), () => set(room, { private: false }, t("{{room}} is public now.", values), [toPublic, t("Make it public")])]
-      : !listing.default && ["private", t("Make it private"), () => set(room, { private: true }, t("{{room}} is private now.", values), [toPrivate, t("Make it private")])],
+      : !listing.default && ["private", t("Make it private"), async () => set(room, { private: true }, t("{{room}} is private now.", values), [await toPrivate(room), t("Make it private")])],
     ["moderator", "admin"].includes(chat.role ?? "") && !isArchived && ["writers", t("Who can write"), () => showWriters(room)],
     (chat.role === "admin" || !listing.default) && (isArchived
       ? ["archive", t("Open it again"), () => set(room, { archived: false }, t("{{room}} is open again.", values))]
       : ["archive", t("Archive it"), () => set(room, { archived: true }, t("{{room}} is archived. “Find a room” still lists it.", values), [toArchive, t("Archive it")])]),
+    chat.role === "admin" && home.hasRules && room.id !== LOBBY && ["delete", t("Delete for good"), () => remove(room)],
   ];
 }
 

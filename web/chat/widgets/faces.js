@@ -26,12 +26,12 @@ async function load(file) {
   }
 }
 
-/** Call it for each frame. @param {HTMLElement} node @param {string} name */
-export function dress(node, name) {
-  const { photo = 0 } = cardOf(name);
+/** Call it for each frame. @param {HTMLElement} node @param {string} name @param {boolean} [isFormer] whether an earlier owner of the name is meant */
+export function dress(node, name, isFormer = false) {
+  const { photo = 0 } = isFormer ? {} : cardOf(name);
   if (photo && !photos.has(photo)) load(photo);
   const url = photos.get(photo);
-  const [initial] = url ? " " : nameOf(name).toUpperCase();
+  const [initial] = url ? " " : (isFormer ? name : nameOf(name)).toUpperCase();
   const face = `${name} ${url || initial}`;
   if (node.dataset.face === face) return;
   Object.assign(node.dataset, { face, initial, online: ONLINE });

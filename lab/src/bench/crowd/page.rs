@@ -343,6 +343,7 @@ impl Page {
             "connection": self.place.map(|it| it + 1),
             "accepts": ["UPDATE", "TYPING", "ROOMS", "PEOPLE", "PRESENCE", "STATUS"],
             "changed_people": true,
+        "short_updates": true,
         });
         match self.session.began {
             Some((since, after)) => {

@@ -26,6 +26,10 @@ pub(crate) enum Deed {
     /// Adds the preview to such a message. The `bool` is as for `PostLink`.
     AddPreview(Number, bool),
     EnablePreviews,
+    PostPoll(Place, Number),
+    /// The poll, and the option.
+    Vote(Number, usize),
+    ClosePoll(Number),
     /// The root, and the new message.
     Reply(Number, Number),
     /// The message, and its new version.
@@ -60,6 +64,7 @@ pub(crate) enum Deed {
     Rename(Place, String),
     Archive(Place, bool),
     MakePrivate(Place, bool),
+    DeleteRoom(Place),
     SetRole(Name, Role),
     Disable(Name, bool),
     Erase(Name),
@@ -73,9 +78,9 @@ pub(crate) enum Deed {
 }
 
 impl Verb {
-    /// Whether the page offers the deed only after the upgrade to 0.9 is finished.
+    /// Whether the deed follows the model only after the upgrade to 0.10 is finished.
     pub(crate) fn needs_upgrade(self) -> bool {
-        matches!(self, Self::AddPreview | Self::RepeatTimer | Self::SetQuietWeek)
+        matches!(self, Self::Vote | Self::ClosePoll | Self::DeleteRoom)
     }
 }
 
@@ -92,6 +97,7 @@ impl Deed {
                 Some(*it)
             }
             Self::AddPreview(linked, _) => Some(*linked),
+            Self::Vote(poll, _) | Self::ClosePoll(poll) => Some(*poll),
             Self::Quote(.., quoted) | Self::ForwardCopy(.., quoted) => Some(*quoted),
             _ => None,
         }
@@ -110,6 +116,7 @@ impl Deed {
             | Self::ForwardCopy(_, it, _)
             | Self::PostLink(_, it, _)
             | Self::PostBareLink(_, it)
+            | Self::PostPoll(_, it)
             | Self::FireTimer(_, it)
             | Self::MentionGroup(_, it) => Some(*it),
             _ => None,
@@ -145,6 +152,8 @@ impl Deed {
             | Self::ForwardCopy(it, ..)
             | Self::PostLink(it, ..)
             | Self::PostBareLink(it, _)
+            | Self::PostPoll(it, _)
+            | Self::DeleteRoom(it)
             | Self::PutInSection(it, _)
             | Self::MarkRead(it)
             | Self::SetTimer(it, _)
@@ -184,5 +193,6 @@ impl Deed {
         use Deed::{Disable, Erase, Kick, MakePrivate, Promote, SetRole, Uninvite};
         matches!(self, Uninvite(..) | Kick(..) | Promote(.., false) | MakePrivate(_, true))
             || matches!(self, SetRole(_, Role::Restricted) | Disable(_, true) | Erase(_))
+            || matches!(self, Self::DeleteRoom(_))
     }
 }

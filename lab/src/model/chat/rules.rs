@@ -3,7 +3,7 @@
 use super::deed::Deed;
 use super::later::GROUP;
 use super::own::Setting;
-use super::{Chat, Member, Message, Number, Promise, Role, Room, Site, partners};
+use super::{Chat, Member, Message, Number, Poll, Promise, Role, Room, Site, partners};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Verdict {
@@ -45,7 +45,8 @@ impl Chat {
     fn is_defined(&self, who: &str, deed: &Deed) -> bool {
         let exists = |name: &str| self.people.contains_key(name);
         let is_place = |it: &String| {
-            partners(it).map_or(self.rooms.contains_key(it), |both| both.into_iter().all(exists))
+            let is_room = self.rooms.contains_key(it) || self.deleted.contains(it);
+            partners(it).map_or(is_room, |both| both.into_iter().all(exists))
         };
         let is_free =
             |name: &String| self.rooms.iter().all(|(id, it)| id != name && it.title != *name);
@@ -55,7 +56,13 @@ impl Chat {
                 .any(|it| !it.is_private && it.members.get(whom).is_some_and(|it| it.is_invited))
         };
         let is_clear = match deed {
-            Deed::MakeRoom(title, _) | Deed::Rename(_, title) => is_free(title),
+            Deed::MakeRoom(title, _) | Deed::Rename(_, title) => {
+                is_free(title) && !self.deleted.contains(title)
+            }
+            Deed::Leave(room) | Deed::DeleteRoom(room) => self.rooms.contains_key(room),
+            Deed::Vote(number, _) | Deed::ClosePoll(number) => {
+                self.messages.get(number).is_some_and(|message| message.poll.is_some())
+            }
             Deed::PostByTitle(room, _) => self.rooms.get(room).is_some_and(|it| it.title != *room),
             Deed::Reply(root, _) => self.messages.get(root).is_some_and(|it| it.root.is_none()),
             Deed::CancelTimer(it) | Deed::RepeatTimer(it) | Deed::FireTimer(it, _) => {
@@ -91,6 +98,7 @@ impl Chat {
         // A restricted guest begins a conversation only with a person whom it knows.
         let is_stranger = both.clone().any(|it| !self.knows(who, it));
         let is_plain = both.all(|it| self.role(it).is_some());
+        let poll = deed.target().and_then(|number| self.messages[&number].poll.as_ref());
         match deed {
             Deed::SetStatus(_)
             | Deed::SetTimedStatus(..)
@@ -104,7 +112,9 @@ impl Chat {
             Deed::Save(_, true) | Deed::PutInSection(..) => verdict(reads, true),
             Deed::Save(_, false) => verdict(self.role(who).is_some(), reads),
             Deed::Delete(_) => verdict(reads && is_own || self.moderates(who, place), writes),
-            Deed::Edit(..) => verdict(writes && is_own, is_plain),
+            Deed::Edit(..) if poll.is_some() => Refused,
+            Deed::Vote(..) if poll.is_some_and(|poll| poll.is_closed) => Refused,
+            Deed::Edit(..) | Deed::ClosePoll(_) => verdict(writes && is_own, is_plain),
             Deed::AddPreview(..) => verdict(
                 writes && is_own && self.previews.contains(&self.people[who].home),
                 is_plain,
@@ -149,6 +159,7 @@ impl Chat {
             | Deed::SetGroup(_)
             | Deed::SetMeeting(_)
             | Deed::EnablePreviews
+            | Deed::DeleteRoom(_)
             | Deed::RequireFactor(..)
             | Deed::AddEmoji(..) => verdict(role == Some(Role::Admin), true),
             _ => verdict(moderates, is_colleague),
@@ -229,6 +240,7 @@ impl Chat {
                 Deed::PostBareLink(..) => Some(false),
                 _ => None,
             },
+            poll: matches!(deed, Deed::PostPoll(..)).then(Poll::default),
             ..Message::default()
         }
     }
@@ -260,6 +272,10 @@ impl Chat {
             }
             Deed::React(_, true) => _ = message.reactions.insert(who.into()),
             Deed::React(_, false) => _ = message.reactions.remove(who),
+            Deed::Vote(_, option) => {
+                _ = message.poll.get_or_insert_default().votes.insert(who.into(), *option);
+            }
+            Deed::ClosePoll(_) => message.poll.get_or_insert_default().is_closed = true,
             Deed::Pin(_, on) => message.is_pinned = *on,
             Deed::Delete(number) => _ = self.messages.remove(number),
             _ => {}
@@ -299,7 +315,12 @@ impl Chat {
                 self.erased.insert(name.into());
                 self.rooms.values_mut().for_each(|it| _ = it.members.remove(name));
                 self.messages.retain(|_, it| it.by != name);
-                self.messages.values_mut().for_each(|it| _ = it.reactions.remove(name));
+                for message in self.messages.values_mut() {
+                    message.reactions.remove(name);
+                    message.poll.iter_mut().for_each(|poll| _ = poll.votes.remove(name));
+                }
+                let lines = self.readers.all.iter_mut().filter(|(_, by, _)| by == name);
+                lines.for_each(|(.., promise)| *promise = Promise::May);
             }
             _ => {}
         }
@@ -326,8 +347,17 @@ impl Chat {
             Deed::Archive(_, on) => room.is_archived = *on,
             // It changes who else may read, and never who is a member.
             Deed::MakePrivate(_, on) => {
-                room.is_private = *on;
                 room.members.values_mut().for_each(|it| it.is_invited |= on);
+                if std::mem::replace(&mut room.is_private, *on) != *on {
+                    self.tell_readers(who, place);
+                }
+            }
+            Deed::DeleteRoom(_) => {
+                self.rooms.remove(place);
+                self.deleted.insert(place.into());
+                self.messages.retain(|_, message| message.place != place);
+                self.timers.retain(|_, timer| timer.place != place);
+                self.readers.all.retain(|(id, ..)| id != place);
             }
             _ => {}
         }
@@ -360,6 +390,7 @@ impl Chat {
                 || partners(place).into_iter().flatten().any(lives_elsewhere)
         });
         self.restore_timers(site, backup);
+        self.readers.all.iter_mut().for_each(|(.., promise)| *promise = Promise::May);
         self.previews.retain(|other| *other != site || backup.previews.contains(other));
         for (name, person) in self.people.iter_mut().filter(|it| it.1.home == site) {
             self.mail.unsure.insert(name.clone());
@@ -402,6 +433,7 @@ impl Chat {
         self.conversations.retain(|place| self.messages.values().any(|it| it.place == *place));
         self.mail.unsure = self.people.keys().cloned().collect();
         self.previews.clear();
+        self.deleted.clear();
         self.former.clone_from(&self.erased);
     }
 }

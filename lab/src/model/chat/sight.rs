@@ -1,10 +1,10 @@
 //! What a person gets through each way into the chat.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::{Chat, Message, Number, Promise, Role, Room, partners};
+use super::{Chat, Message, Number, Poll, Promise, Role, Room, partners};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, strum::Display)]
 #[strum(serialize_all = "lowercase")]
@@ -123,6 +123,7 @@ impl Chat {
             );
         }
         if !person.is_disabled {
+            sight.extend(self.sight_of_readers(who));
             sight.extend(self.sight_of_timers_and_team(who));
             sight.extend(self.sight_of_settings(who));
             sight.insert(
@@ -173,7 +174,13 @@ impl Chat {
             return ways;
         }
         let mut whole = text.clone();
-        whole["reactions"] = json!(message.reactions);
+        let voters = message.poll.iter().flat_map(|poll| poll.votes.keys());
+        whole["reactions"] = json!(voters.chain(&message.reactions).collect::<BTreeSet<_>>());
+        if let Some(poll) = message.poll.as_ref().filter(|poll| **poll != Poll::default()) {
+            let votes =
+                [0, 1].map(|option| poll.votes.values().filter(|vote| **vote == option).count());
+            whole["poll"] = json!({"votes": votes, "closed": poll.is_closed});
+        }
         whole["replies"] =
             self.messages.values().filter(|it| it.root == Some(number)).count().into();
         if message.has_button() {

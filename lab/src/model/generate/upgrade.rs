@@ -22,7 +22,7 @@ fn keep_room(site: usize, age: Option<&str>) -> Action {
     Action::Event(Event::Configure(site, "retain-room".into(), value))
 }
 
-/// Adds orders to finish the upgrade, and settings that need them. A seed keeps the rest of its history.
+/// Adds orders to finish the upgrade, and ages of a room. A seed keeps the rest of its history.
 pub(super) fn add_finishes(actions: &mut Vec<Action>, stage: Stage, seed: u64, focus: &[String]) {
     let name = Sort::Event(EventKind::FinishUpgrade).name();
     if stage == Stage::Torture || !focus.is_empty() && !focus.iter().any(|other| other == name) {
@@ -71,9 +71,11 @@ fn each_deed(seed: u64) -> Vec<Action> {
     let mut generator = Generator { rng, situation, rooms: &ROOMS, last: None, site: 0 };
     let mut missing: Vec<_> =
         Sort::all(Stage::Torture).filter(|sort| matches!(sort, Sort::Deed(_))).collect();
-    // The other deeds need people.
+    // The other deeds need people and rooms.
     let mut others = missing.clone();
-    others.retain(|sort| !matches!(sort, Sort::Deed(Verb::Erase | Verb::Disable | Verb::Archive)));
+    others.retain(|sort| {
+        !matches!(sort, Sort::Deed(Verb::Erase | Verb::Disable | Verb::Archive | Verb::DeleteRoom))
+    });
     others
         .extend([EventKind::AddAccount, EventKind::Reconnect, EventKind::Strike].map(Sort::Event));
     let mut actions = Vec::new();

@@ -6,9 +6,10 @@ use serde_json::json;
 
 use super::{Ending, Player};
 use crate::model::chat::deed::Deed;
-use crate::model::chat::{Role, Site};
+use crate::model::chat::{Promise, Role, Site};
 use crate::model::clients::ANSWER_LIMIT;
 use crate::model::driver::{Checked, Finding, Ms};
+use crate::model::requests::new_account;
 use crate::model::session::{each, text};
 use crate::model::story::{Action, Event, Mishap, SERVERS, Stage};
 
@@ -248,15 +249,16 @@ impl Player {
         let Some(machines) = self.clients.driver.machines() else { return Ok(()) };
         let (backup, report) = (&self.situation.backups[&0], machines.try_restore()?);
         let files = backup.messages.values().filter_map(|message| message.file).count();
+        let lines = &backup.readers.all;
+        let certain = lines.iter().filter(|(.., promise)| *promise == Promise::Must).count();
         let counts = [
-            ("accounts: ", backup.people.len()),
-            ("messages: ", backup.messages.len()),
-            ("the files of all messages are intact: ", files),
+            ("accounts: ", backup.people.len(), 0),
+            ("messages: ", backup.messages.len() + certain, lines.len() - certain),
+            ("the files of all messages are intact: ", files, 0),
         ];
-        for (label, count) in counts {
-            if report.lines().find_map(|it| it.strip_prefix(label)).unwrap_or("0")
-                != count.to_string()
-            {
+        for (label, count, uncertain) in counts {
+            let reported = report.lines().find_map(|it| it.strip_prefix(label)).unwrap_or("0");
+            if !(count..=count + uncertain).any(|possible| reported == possible.to_string()) {
                 return Err(Finding::new(
                     "a trial reports wrongly",
                     format!("not {label}{count}, but {report}"),
@@ -297,6 +299,25 @@ impl Player {
         self.await_links()?;
         self.settle(true)?;
         self.check_settings()?;
+        self.offer_used_names()?;
         self.clients.driver.inspect(&self.situation.chat, &self.judge.stored)
+    }
+
+    /// No site gives a namesake the name of a present or an erased account. An archive has nothing of the erased ones.
+    fn offer_used_names(&mut self) -> Checked {
+        let chat = &self.situation.chat;
+        let names = chat.erased.difference(&chat.former).chain(chat.people.keys().next_back());
+        for name in names {
+            for site in &self.situation.sites {
+                let request = new_account(name, Role::Member, 1);
+                if self.clients.ask_as_operator(*site, "ACCOUNT", request)?.error().is_none() {
+                    return Err(Finding::new(
+                        "a name is given twice",
+                        format!("s{site} makes another {name}"),
+                    ));
+                }
+            }
+        }
+        Ok(())
     }
 }

@@ -39,7 +39,8 @@ impl Fork {
             | (Deed::SetMeeting(_), Deed::SetMeeting(_)) => true,
             _ if deed.new_message().or(lost.new_message()).is_some() => false,
             _ if deed.target().or(lost.target()).is_some() => deed.target() == lost.target(),
-            (Deed::MakePrivate(..), _) | (_, Deed::MakePrivate(..)) => true,
+            (Deed::MakePrivate(..) | Deed::DeleteRoom(_), _)
+            | (_, Deed::MakePrivate(..) | Deed::DeleteRoom(_)) => true,
             (Deed::Rename(one, _), Deed::Rename(other, _))
             | (Deed::Archive(one, _), Deed::Archive(other, _)) => one == other,
             _ => deed.whom().map_or(who, |it| it) == lost.whom().unwrap_or(by),

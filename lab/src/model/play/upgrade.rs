@@ -13,15 +13,10 @@ impl Player {
     pub(super) fn expect_refusal(&mut self, event: &Event) -> Checked {
         let action = Action::Event(event.clone());
         self.lines.push((action.clone(), Ending::Refused));
-        let answer = match event {
-            Event::Configure(site, name, value) => {
-                self.clients.ask_as_operator(*site, "SETTINGS", json!({"values": {name: value}}))?
-            }
-            Event::FinishUpgrade(site) => {
-                self.clients.ask_as_operator(*site, "FINISH_UPGRADE", json!({}))?
-            }
-            _ => unreachable!("the model refuses no other event"),
+        let Event::FinishUpgrade(site) = event else {
+            unreachable!("the model refuses no other event")
         };
+        let answer = self.clients.ask_as_operator(*site, "FINISH_UPGRADE", json!({}))?;
         if !answer.needs_upgrade() {
             let detail = format!("{action}, and gets {} in place of {NEEDS_UPGRADE}", answer.frame);
             return Err(Finding::new(format!("{} is not refused", action.name()), detail));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::{PEOPLE, Seat, Step, VENUES, Venue};
+use super::{MANY, PEOPLE, Seat, Step, VENUES, Venue};
 use crate::model::chat::{Number, Role, Site, partners};
 use crate::model::clients::{ANSWER_LIMIT, Clients, Ticket};
 use crate::model::driver::{Checked, Driver, Finding, Ms};
@@ -36,6 +36,11 @@ struct Player {
     pending: Vec<(Number, &'static str, Ticket)>,
     /// The number of the last message.
     last: Number,
+    /// The messages that mention the readers of their venue.
+    mentioning: BTreeSet<Number>,
+    /// The root of each venue's thread.
+    roots: BTreeMap<&'static str, Number>,
+    replies: BTreeSet<Number>,
     /// Each reader, with each message that the reader has read.
     read: BTreeSet<(&'static str, Number)>,
     is_cut: bool,
@@ -43,8 +48,12 @@ struct Player {
     has_turned_back: bool,
 }
 
-fn mentions_readers(number: Number) -> bool {
-    number.is_multiple_of(3)
+/// Whom a message mentions.
+#[derive(Clone, Copy, PartialEq)]
+enum Mention {
+    InEveryThird,
+    Readers,
+    Channel,
 }
 
 fn numbers(chats: &Value) -> BTreeSet<Number> {
@@ -58,6 +67,9 @@ pub(in crate::model) fn play(story: &Story, driver: Box<dyn Driver>) -> Run {
         written: BTreeMap::new(),
         pending: Vec::new(),
         last: 0,
+        mentioning: BTreeSet::new(),
+        roots: BTreeMap::new(),
+        replies: BTreeSet::new(),
         read: BTreeSet::new(),
         is_cut: false,
         has_turned_back: false,
@@ -128,11 +140,18 @@ impl Player {
     /// Returns false if `step` makes no sense now.
     fn take_step(&mut self, step: Step) -> Checked<bool> {
         match step {
-            Step::Burst(seat, count) => (0..count).for_each(|_| self.post(seat)),
+            Step::Burst(seat, count) => {
+                (0..count).for_each(|_| self.post(seat, Mention::InEveryThird, ""));
+            }
+            Step::Announce(seat) if partners(seat.venue().id).is_some() => return Ok(false),
+            Step::Announce(seat) => self.post(seat, Mention::Channel, ""),
+            Step::ReadThread(seat, later) => return self.read_thread(seat, later),
             Step::ReadUpTo(seat, later) => return self.read_part(seat, later, false),
             Step::Rejoin if self.is_cut => self.set_cut(&Event::Heal)?,
             Step::Rejoin => return Ok(false),
             _ if self.is_cut => return Ok(false),
+            Step::Flood(seat) => (0..MANY).for_each(|_| self.post(seat, Mention::Readers, "")),
+            Step::Discuss(seat, count) => return self.discuss(seat, count),
             Step::ReadByTime(..) if self.has_turned_back => return Ok(false),
             Step::ReadByTime(seat, later) => return self.read_part(seat, later, true),
             Step::Withdraw(seat, later) => return self.revise(seat, later, true),
@@ -148,19 +167,59 @@ impl Player {
         Ok(true)
     }
 
-    fn post(&mut self, seat: Seat) {
+    fn post(&mut self, seat: Seat, mention: Mention, tags: &str) {
         let (venue, writer) = (seat.venue(), seat.writer());
         self.last += 1;
-        let named = venue.readers.iter().filter(|_| mentions_readers(self.last));
-        let words: String = named.flat_map(|reader| [" @", reader]).collect();
-        let chat = frame("CHAT", venue.id, format!("note m{} v0{words}", self.last).into());
+        let named = match mention {
+            Mention::InEveryThird if !self.last.is_multiple_of(3) => &[],
+            Mention::InEveryThird | Mention::Readers => venue.readers,
+            Mention::Channel => &["channel"],
+        };
+        self.mentioning.extend(named.first().map(|_| self.last));
+        let words: String = named.iter().flat_map(|name| [" @", name]).collect();
+        let chat = frame("CHAT", venue.id, format!("{tags}note m{} v0{words}", self.last).into());
         self.clients.screen(writer).open(venue.id);
         self.pending.push((self.last, venue.id, self.clients.send(writer, chat)));
     }
 
+    /// The index of the root of the thread in `place`, if `history` has it.
+    fn root_in(&self, place: &str, history: &[Shown]) -> Option<Value> {
+        let root = history.iter().find(|shown| self.roots.get(place) == Some(&shown.number))?;
+        Some(root.chat["seq"].clone())
+    }
+
+    fn discuss(&mut self, seat: Seat, count: usize) -> Checked<bool> {
+        let place = seat.venue().id;
+        if !self.roots.contains_key(place) {
+            self.post(seat, Mention::Readers, "");
+            self.roots.insert(place, self.last);
+            self.judge()?;
+        }
+        let history = self.history(seat.writer(), place)?;
+        let Some(root) = self.root_in(place, &history) else { return Ok(false) };
+        for _ in 0..count {
+            self.post(seat, Mention::InEveryThird, &format!("\u{1}TAGS +draft/reply={root}\u{1}"));
+            self.replies.insert(self.last);
+        }
+        Ok(true)
+    }
+
+    fn read_thread(&mut self, seat: Seat, later: usize) -> Checked<bool> {
+        let (reader, place) = (seat.reader(), seat.venue().id);
+        let mut history = self.history(reader, place)?;
+        let root = self.root_in(place, &history);
+        history.retain(|shown| self.replies.contains(&shown.number));
+        history.truncate(history.len().saturating_sub(later));
+        let Some((root, last)) = root.zip(history.last()) else { return Ok(false) };
+        self.ask(reader, "READ_THREAD", place, json!({"index": root, "up_to": last.chat["seq"]}))?;
+        self.read.extend(history.iter().map(|shown| (reader, shown.number)));
+        Ok(true)
+    }
+
     fn read_part(&mut self, seat: Seat, later: usize, by_time: bool) -> Checked<bool> {
         let (reader, place) = (seat.reader(), seat.venue().id);
-        let history = self.history(reader, place)?;
+        let mut history = self.history(reader, place)?;
+        history.retain(|shown| !self.replies.contains(&shown.number));
         let Some(mut end) = history.len().checked_sub(later).filter(|end| *end > 0) else {
             return Ok(false);
         };
@@ -189,7 +248,7 @@ impl Player {
         let Some(Shown { number, chat }) = history.iter().nth_back(later) else { return Ok(false) };
         if !deletes {
             self.ask(writer, "REACT", place, json!({"index": chat["seq"], "emoji": "🎉"}))?;
-        } else if chat["sender_id"] == writer {
+        } else if chat["sender_id"] == writer && self.roots.get(place) != Some(number) {
             let deletion = json!({"index": chat["seq"], "target": chat["message_id"]});
             self.ask(writer, "DELETE", place, deletion)?;
             self.written.remove(number);
@@ -259,16 +318,20 @@ impl Player {
     /// Where the servers differ from the model for `reader`.
     fn compare(&mut self, reader: &'static str) -> Checked<Option<Finding>> {
         let (mut mentions, mut mailed) = (BTreeSet::new(), BTreeSet::new());
+        let items = self.unread_items(reader)?;
+        let of_kind = |reason| items.iter().filter(move |item| text(&item["reason"]) == reason);
         for venue in VENUES.iter().filter(|venue| venue.readers.contains(&reader)) {
-            let unread = match self.compare_venue(reader, venue)? {
+            let invitations =
+                of_kind("invitation").filter(|item| item["room_id"] == venue.id).count();
+            let unread = match self.compare_venue(reader, venue, invitations)? {
                 Ok(unread) => unread,
                 Err(finding) => return Ok(Some(finding)),
             };
-            mentions.extend(unread.iter().filter(|number| mentions_readers(**number)));
+            mentions.extend(unread.iter().filter(|number| self.mentioning.contains(number)));
             mailed.extend(unread.iter().filter(|_| partners(venue.id).is_some()));
         }
         mailed.extend(&mentions);
-        let inbox = self.unread_mentions(reader)?;
+        let inbox = numbers(&of_kind("mention").map(|item| item["message"].clone()).collect());
         let mail = numbers(&self.ask(reader, "MAIL", "", json!({"kind": "preview"}))?["messages"]);
         let differs = |kind: &str, got: &BTreeSet<Number>, wanted: &BTreeSet<Number>| {
             Finding::new(kind, format!("{reader} gets {got:?} as unread, and not {wanted:?}"))
@@ -282,11 +345,12 @@ impl Player {
         })
     }
 
-    /// The unread messages of `reader` in `venue`, if the servers count just these.
+    /// The unread messages of `reader` in `venue`, if the servers count just these. Unread `invitations` count as mentions.
     fn compare_venue(
         &mut self,
         reader: &'static str,
         venue: &Venue,
+        invitations: usize,
     ) -> Checked<Checked<Vec<Number>>> {
         let history = self.history(reader, venue.id)?;
         let stored: BTreeSet<Number> = history.iter().map(|shown| shown.number).collect();
@@ -298,26 +362,33 @@ impl Player {
         let is_unread = |shown: &&Shown| !self.read.contains(&(reader, shown.number));
         let unread: Vec<Number> =
             history.iter().filter(is_unread).map(|shown| shown.number).collect();
+        let (replies, in_room): (Vec<Number>, Vec<Number>) =
+            unread.iter().partition(|number| self.replies.contains(number));
+        let mentions = unread.iter().filter(|number| self.mentioning.contains(number)).count();
         let listing = self.listing(reader, venue.id)?;
         let after = listing["read_index"].as_u64().unwrap_or(u64::MAX);
-        let later = history.iter().filter(|shown| shown.chat["seq"].as_u64() > Some(after));
-        let count = listing["unread"].as_u64().unwrap_or(0);
-        if count == unread.len() as u64 && later.map(|shown| &shown.number).eq(&unread) {
+        let later = history.iter().filter(|shown| {
+            shown.chat["seq"].as_u64() > Some(after) && !self.replies.contains(&shown.number)
+        });
+        let counts = [&listing["unread"], &listing["threads"][0]["unread"], &listing["mentions"]];
+        let wanted =
+            [in_room.len(), replies.len(), mentions + invitations].map(|count| count as u64);
+        if counts.map(|count| count.as_u64().unwrap_or(0)) == wanted
+            && later.map(|shown| &shown.number).eq(&in_room)
+        {
             return Ok(Ok(unread));
         }
         let detail = format!("{reader} has not read {unread:?}, but gets {listing}");
         Ok(Err(Finding::new("the count is wrong", detail)))
     }
 
-    fn unread_mentions(&mut self, reader: &str) -> Checked<BTreeSet<Number>> {
+    fn unread_items(&mut self, reader: &str) -> Checked<Vec<Value>> {
         let (mut unread, mut question) = (Vec::new(), json!({}));
         loop {
             let page = self.ask(reader, "INBOX", "", question.clone())?;
-            let items = each(&page["items"])
-                .filter(|item| item["is_read"] != true && text(&item["reason"]) == "mention");
-            unread.extend(items.map(|item| item["message"].clone()));
+            unread.extend(each(&page["items"]).filter(|item| item["is_read"] != true).cloned());
             if !page["next"].is_u64() {
-                return Ok(numbers(&unread.into()));
+                return Ok(unread);
             }
             question["before"] = page["next"].clone();
         }

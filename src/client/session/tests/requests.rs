@@ -13,6 +13,7 @@ fn edit() -> Message<Request> {
         panel: None,
         remove_preview: false,
         link_preview: None,
+        close_poll: false,
     };
     Request::Edit(edit).in_room("lobby")
 }

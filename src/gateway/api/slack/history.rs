@@ -148,6 +148,7 @@ pub(super) fn of_thread(method: &mut Method) -> Outcome<Value> {
     let mut asked = ThreadRequest {
         index: method.locate(&room, "ts", "thread_not_found")?,
         after: method.cursor()?,
+        lead: None,
     };
     let (mut messages, mut bytes) = (Vec::new(), 0);
     loop {

@@ -24,7 +24,8 @@ pub(super) fn list(method: &mut Method) -> Outcome<Value> {
     method.bot.catch_up()?;
     let room = method.room("channel")?;
     method.bot.outline(&room)?;
-    let (mut items, mut asked) = (Vec::new(), InboxRequest { before: None });
+    let (mut items, mut asked) =
+        (Vec::new(), InboxRequest { before: None, ..InboxRequest::default() });
     loop {
         let request = Request::Marked(asked).in_room(&room);
         let page: HistoryPage = method.bot.fetch(request)?;

@@ -10,6 +10,7 @@ use crate::gateway::api::Seats;
 use crate::gateway::slack_text::bot_message::BotMessage;
 use crate::gateway::slack_text::{Imported, slack_name};
 use crate::protocol::content::Update;
+use crate::protocol::content::poll::counted;
 use crate::protocol::{Message, TextKind};
 
 /// The arguments of a message that have no effect here.
@@ -30,7 +31,8 @@ impl Ids<'_> {
             _ if !details.files.is_empty() => Some("file_share"),
             _ => details.in_room.then_some("thread_broadcast"),
         };
-        let reactions = details.reactions.iter().map(|reaction| {
+        let reactions = counted(&details.reactions, details.poll.as_deref());
+        let reactions = reactions.iter().map(|reaction| {
             let users: Vec<_> = reaction.by.iter().map(|name| self.user(name)).collect();
             json!({ "name": slack_name(&reaction.emoji), "count": users.len(), "users": users })
         });

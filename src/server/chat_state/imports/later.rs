@@ -82,7 +82,9 @@ impl Imports {
         new.rights.take_if(|_| !editor.now.has_rules(V0_5));
         let known = self.rooms.get_mut(source).filter(|it| partners(&it.name).is_none());
         let known = known.ok_or(Denial::NotFound)?;
-        if known.outline.as_ref().is_some_and(|old| old.as_of_ms > new.as_of_ms) {
+        if known.outline.as_ref().is_some_and(|old| old.as_of_ms > new.as_of_ms)
+            || editor.rooms.is_deleted(&known.name)
+        {
             return Ok(false);
         }
         // The room was made with these.

@@ -33,17 +33,31 @@ impl Overview<'_> {
         let is_private =
             |it: &str| partners(it).is_some() || state.rooms.group_members(it).is_some();
         let mut found = BTreeSet::new();
-        for item in state.marks.inbox(user).iter().filter(|item| !item.is_read) {
+        for item in self.unread_items(user, 0) {
             let posted_ms = state.corrected_time_of(item.index).unwrap_or(item.ms);
             let corrected_ms = item.added_index.and_then(|edit| state.corrected_time_of(edit));
-            if !times.contains(&corrected_ms.or(item.added_ms).unwrap_or(posted_ms)) {
+            let ms = corrected_ms.or(item.added_ms).unwrap_or(posted_ms);
+            let followed = state.marks.followed(user, &item.room_id);
+            if ms < times.start || followed.is_some_and(|it| it.notify == Notify::Nothing) {
                 continue;
             }
-            let followed = state.marks.followed(user, &item.room_id);
-            let is_personal = item.reason == Reason::Mention
-                || item.reason == Reason::Reply && is_private(&item.room_id);
-            if is_personal && followed.is_none_or(|it| it.notify != Notify::Nothing) {
+            if item.reason == Reason::Mention && times.contains(&ms) {
                 found.insert((item.index, item.room_id.as_str()));
+            }
+            if item.thread.is_none() && item.reason != Reason::Reply || !is_private(&item.room_id) {
+                continue;
+            }
+            for index in self.unread_with(user, item)?.into_iter().rev().take(MESSAGES_MAX) {
+                let stamped_ms =
+                    state.messages.message(&item.room_id, index)?.and_then(|reply| reply.timestamp);
+                let reply_ms = if index == item.index {
+                    Some(ms)
+                } else {
+                    state.corrected_time_of(index).or(stamped_ms)
+                };
+                if reply_ms.is_some_and(|ms| times.contains(&ms)) {
+                    found.insert((index, item.room_id.as_str()));
+                }
             }
         }
         for room_id in self.rooms_told_in_full(user, account.since) {

@@ -2,7 +2,8 @@
 //!
 //! An item names its message by index, and has no text. So a deletion or an edit leaves nothing here to erase.
 //!
-//! Price: `@channel` adds an item for each member of its room.
+//! Under the rules of 0.10, [threads](super::threads) and [`@channel`](super::announcements) need no items, and no unread item of a
+//! person is dropped. [`inbox_view`](crate::server::chat_state::inbox_view) joins the three.
 
 use std::collections::BTreeSet;
 
@@ -11,17 +12,17 @@ use crate::domain::ids::partners;
 use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::{Index, UserId};
 use crate::protocol::Message;
-use crate::protocol::content::{InboxItem, Notify, ReadThread, Reason};
-use crate::server::chat_state::MarkEditor;
+use crate::protocol::content::{InboxItem, Notify, Reason};
 use crate::server::chat_state::firing::{is_fired, is_reminder};
 use crate::server::chat_state::messages::details::Details;
 use crate::server::chat_state::messages::revisions::Thread;
 use crate::server::chat_state::rooms::members::MemberNames;
 use crate::server::chat_state::store::MessageStore;
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_7, V0_9};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_5, V0_7, V0_9, V0_10};
+use crate::server::chat_state::{Account, MarkEditor};
 
-/// The most items of an account. The oldest one that was read makes room for another, or else the oldest.
-const ITEMS_MAX: usize = 200;
+/// Beyond this number of items, an account loses the oldest that it has read. A bot, which need not read at all, also loses unread ones.
+pub(crate) const ITEMS_MAX: usize = 200;
 
 impl Marks {
     /// The message at `index` mentions only `names` now. For the others a reply stays a reply.
@@ -36,7 +37,7 @@ impl Marks {
         }
     }
 
-    fn has_muted(&self, user: &str, room_id: &str) -> bool {
+    pub(crate) fn has_muted(&self, user: &str, room_id: &str) -> bool {
         self.followed(user, room_id).is_some_and(|it| it.notify == Notify::Nothing)
     }
 
@@ -51,7 +52,7 @@ impl Marks {
     }
 
     /// Adds `item` without a check of rights.
-    pub(crate) fn put_into_inbox(&mut self, user: &str, item: &InboxItem) {
+    fn insert_item(&mut self, user: &str, item: &InboxItem) {
         let inbox = &mut self.change(user).inbox;
         match inbox.binary_search_by_key(&item.index, |known| known.index) {
             Ok(at) if item.reason == Reason::Mention && inbox[at].reason != Reason::Mention => {
@@ -61,24 +62,12 @@ impl Marks {
             Ok(_) => {}
             Err(at) => inbox.insert(at, item.clone()),
         }
-        let is_overfull = inbox.len() > ITEMS_MAX;
-        let spare = is_overfull.then(|| inbox.iter().position(|known| known.is_read).unwrap_or(0));
         self.notified.set(item.index, user.into(), true);
-        spare.into_iter().for_each(|at| self.remove_item(user, at));
     }
 
     fn remove_item(&mut self, user: &str, at: usize) {
         let item = self.change(user).inbox.remove(at);
         self.notified.set(item.index, user.into(), false);
-    }
-
-    /// Applies a READ_THREAD.
-    pub(crate) fn read_thread(
-        &mut self,
-        user: &str,
-        ReadThread { index, up_to }: ReadThread,
-    ) -> bool {
-        self.mark_read(user, |item| item.thread == Some(index) && item.index <= up_to)
     }
 
     /// The message at `index` was deleted.
@@ -103,7 +92,7 @@ impl Marks {
         self.notified.of(index).filter_map(|user| at(user)).collect()
     }
 
-    /// The items of `user`, the oldest first. Some may be of rooms that it may no longer read.
+    /// The own items of `user`, the oldest first. Some may be of rooms that it may no longer read.
     pub(crate) fn inbox(&self, user: &str) -> &[InboxItem] {
         self.by_user.get(user).map_or(&[], |rooms| &rooms.inbox)
     }
@@ -125,14 +114,17 @@ impl MarkEditor<'_> {
         members.iter().for_each(|user| _ = self.add_to_list(user, room_id, item.index - 1));
         let names = self.people.mentioned_in(entry);
         names.iter().chain(grouped).for_each(|user| self.add_to_inbox(user, &item));
-        if names.iter().any(|name| name == CHANNEL) {
+        let means_all = names.iter().any(|name| name == CHANNEL);
+        if means_all && self.shares_announcements(room_id) {
+            self.add_announcement(item.clone());
+        } else if means_all {
             let of_conversation = partners(room_id).into_iter().flat_map(<[&str; 2]>::from);
             let users = of_conversation.filter(|user| self.marks.follows(user, room_id));
             let mut followers = self.marks.followers_of(room_id).clone();
             followers.extend(users.map(UserId::from));
             self.add_unless_muted(followers, &item);
         }
-        let Some(Thread { root, participants, in_room }) = thread else {
+        let Some(Thread { root, participants, replies, in_room, .. }) = thread else {
             // The owner of a timer may be away, and has not seen what came before.
             if !is_fired(entry) {
                 self.note_chat(entry, true, None);
@@ -146,7 +138,26 @@ impl MarkEditor<'_> {
         self.marks.rejoin_thread(&entry.sender_id, root);
         let told =
             self.marks.followers_of_thread(root, members.into_iter().chain(participants).collect());
-        self.add_unless_muted(told, &reply);
+        self.marks.skip_reply(root, reply.index, |user| in_room || *user == reply.by);
+        for user in told {
+            if user == reply.by
+                || self.marks.has_muted(&user, room_id)
+                || !self.reaches(&user, &reply)
+            {
+                continue;
+            }
+            // The parcel of an account that is moving here tells item by item what is read.
+            if self.now.has_rules(V0_10) && !in_room && !self.sites.is_elsewhere(&user) {
+                self.add_reply(&user, root, &reply, &replies);
+            } else {
+                self.put_into_inbox(&user, &reply);
+            }
+        }
+    }
+
+    /// Whether `@channel` in `room_id` is stored once for all members.
+    fn shares_announcements(&self, room_id: &str) -> bool {
+        self.now.has_rules(V0_10) && partners(room_id).is_none()
     }
 
     /// The CHAT `entry`, which was just stored, mentions the `users` that are in its room.
@@ -170,9 +181,15 @@ impl MarkEditor<'_> {
             [self.people.mentioned_in(edited), self.people.mentioned_accounts(edited)]
                 .map(|it| [it, details.grouped.clone()].concat());
         let means_all = |names: &[UserId]| names.iter().any(|it| it == CHANNEL || it == HERE);
+        let added_ms = self.now.has_rules(V0_7).then_some(self.now.ms);
+        let added_index = self.now.has_rules(V0_9).then_some(self.now.index);
+        let item = InboxItem { index, ms, added_ms, added_index, ..self.item_of(edited, thread) };
         if self.now.has_rules(V0_4) && names != former {
             if !means_all(&names) {
                 self.marks.withdraw_mentions(index, &names);
+                self.marks.withdraw_announcement(&edited.room_id, index);
+            } else if !means_all(former) && self.shares_announcements(&edited.room_id) {
+                self.add_announcement(item.clone());
             } else if !means_all(former) {
                 let followers = self.marks.followers_of(&edited.room_id).iter();
                 users.extend(
@@ -180,16 +197,10 @@ impl MarkEditor<'_> {
                 );
             }
         }
-        let added_ms = self.now.has_rules(V0_7).then_some(self.now.ms);
-        let added_index = self.now.has_rules(V0_9).then_some(self.now.index);
         for user in users {
             let marker = self.marks.read_marker(&user, &edited.room_id);
             let is_read = thread.is_none() && marker.is_some_and(|read| read.covers(index, ms));
-            let item = self.item_of(edited, thread);
-            self.add_to_inbox(
-                &user,
-                &InboxItem { index, ms, added_ms, added_index, is_read, ..item },
-            );
+            self.add_to_inbox(&user, &InboxItem { is_read, ..item.clone() });
         }
     }
 
@@ -226,13 +237,47 @@ impl MarkEditor<'_> {
 
     /// The same, also for a message of its own.
     fn remind(&mut self, user: &str, item: &InboxItem) {
-        if !self.sites.has_inbox_of(user)
-            || !self.rights().is_reader(user, &item.room_id)
-            || self.now.has_rules(V0_5) && !self.rights().is_notified(user, &item.room_id)
-            || self.people.owner_since(user) > Some(item.index)
-        {
-            return;
+        if self.reaches(user, item) {
+            self.put_into_inbox(user, item);
         }
-        self.marks.put_into_inbox(user, item);
+    }
+
+    fn reaches(&self, user: &str, item: &InboxItem) -> bool {
+        self.sites.has_inbox_of(user)
+            && self.rights().is_reader(user, &item.room_id)
+            && (!self.now.has_rules(V0_5) || self.rights().is_notified(user, &item.room_id))
+            && self.people.owner_since(user) <= Some(item.index)
+    }
+
+    pub(super) fn is_bot(&self, user: &str) -> bool {
+        self.people.account(user).is_some_and(Account::is_bot)
+    }
+
+    /// Adds `item` without a check of rights.
+    pub(crate) fn put_into_inbox(&mut self, user: &str, item: &InboxItem) {
+        self.marks.insert_item(user, item);
+        while let inbox @ [oldest, ..] = self.marks.inbox(user)
+            && inbox.len() > ITEMS_MAX
+        {
+            let may_lose_oldest = !self.now.has_rules(V0_10)
+                || self.is_bot(user)
+                || oldest.index <= self.messages.forgotten_in(&oldest.room_id);
+            let spare = inbox.iter().position(|known| known.is_read);
+            let Some(at) = spare.or(may_lose_oldest.then_some(0)) else { return };
+            self.marks.remove_item(user, at);
+            if !self.now.has_rules(V0_10) {
+                return;
+            }
+        }
+    }
+
+    /// `user` has read a thread to its `last` reply. That reply stands for the thread among the items that are read.
+    pub(super) fn keep_as_read(&mut self, user: &str, last: InboxItem) {
+        let is_earlier =
+            |item: &InboxItem| item.thread == last.thread && item.reason == Reason::Reply;
+        if let Some(at) = self.marks.inbox(user).iter().position(is_earlier) {
+            self.marks.remove_item(user, at);
+        }
+        self.put_into_inbox(user, &InboxItem { is_read: true, ..last });
     }
 }

@@ -13,11 +13,14 @@ use crate::domain::ids::partners;
 use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::{InboxItem, Notify};
 pub(crate) use crate::protocol::entry::rooms::Followed;
+use crate::server::chat_state::upgrade::RulesVersion::V0_10;
 
+pub(super) mod announcements;
 pub(super) mod chosen;
-mod inbox;
+pub(super) mod inbox;
 pub(super) mod notes;
 mod read;
+pub(super) mod threads;
 pub(super) mod timers;
 pub(super) mod writing;
 
@@ -31,6 +34,12 @@ pub(crate) struct AccountRooms {
     pub(crate) followed: BTreeMap<RoomId, Followed>,
     /// By index, without their messages.
     pub(crate) inbox: Vec<InboxItem>,
+    /// By root.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) thread_markers: BTreeMap<Index, threads::ThreadMarker>,
+    /// By root: the last of a thread's [announcements] that the account has read.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    announcements_read: BTreeMap<Index, Index>,
     /// The room of each saved message.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) saved: BTreeMap<Index, RoomId>,
@@ -46,11 +55,14 @@ pub(crate) struct AccountRooms {
 pub(crate) struct Marks {
     notes: SharedTable<UserId, Arc<Notes>>,
     by_user: SharedTable<UserId, Arc<AccountRooms>>,
+    announcements: announcements::Announcements,
     /// The accounts whose clients are not told of a change yet. No part of the replicated state.
     changed: BTreeSet<UserId>,
     /// The same for the rooms that have gained or lost a follower.
     changed_rooms: BTreeSet<RoomId>,
-    /// The same for those followers, until other sites are told.
+    /// The same for the rooms whose announcements have changed.
+    announced: BTreeSet<RoomId>,
+    /// The same for the followers that a room has gained or lost, until other sites are told.
     moved: BTreeSet<UserId>,
     /// An index of `by_user`: the accounts that follow each room, without conversations.
     followers: BTreeMap<RoomId, BTreeSet<UserId>>,
@@ -64,6 +76,7 @@ pub(crate) struct Marks {
     notified: Relation<Index, UserId>,
     /// Another one: the accounts that have saved each message.
     savers: Relation<Index, UserId>,
+    thread_readers: threads::ThreadReaders,
 }
 
 impl Marks {
@@ -83,18 +96,6 @@ impl Marks {
     /// Other sites must be told anew of the followers of `room_id`.
     pub(super) fn note_moved(&mut self, room_id: &str) {
         self.moved.extend(self.followers_of(room_id).clone());
-    }
-
-    /// Sets what `user` is told of `room_id`. Fails if the list was too full for that room.
-    pub(super) fn set_notify(
-        &mut self,
-        user: &str,
-        room_id: &str,
-        notify: Option<Notify>,
-    ) -> Result<(), Denial> {
-        let followed = self.change(user).followed.get_mut(room_id).ok_or(Denial::TooManyRooms)?;
-        followed.notify = notify.unwrap_or(followed.notify);
-        Ok(())
     }
 
     /// Those of `user`, for a change that its clients are told of.
@@ -122,6 +123,8 @@ impl Marks {
     fn index_messages(&mut self, user: &str, rooms: &AccountRooms, is_present: bool) {
         rooms.threads.keys().for_each(|root| self.choices.set(*root, user.into(), is_present));
         rooms.inbox.iter().for_each(|item| self.notified.set(item.index, user.into(), is_present));
+        let unread = rooms.thread_markers.keys();
+        unread.for_each(|root| self.thread_readers.set(*root, user.into(), is_present));
         rooms.saved.keys().for_each(|index| self.savers.set(*index, user.into(), is_present));
     }
 
@@ -154,6 +157,34 @@ impl Marks {
             self.change(user).followed.remove(room_id);
             self.index(user, room_id, false);
             self.mark_read(user, |item| item.room_id == room_id);
+            let threads =
+                self.thread_markers(user).filter(|(_, marker)| marker.last.room_id == room_id);
+            for root in threads.map(|(root, _)| root).collect::<Vec<_>>() {
+                self.take_thread_marker(user, root);
+            }
+        }
+    }
+
+    /// Removes all that anybody has noted about `room_id`, which is deleted. Looks at all accounts.
+    pub(super) fn forget_room(&mut self, room_id: &str) {
+        self.announcements.remove(room_id);
+        for (user, known) in self.by_user.clone().iter() {
+            let mut own = AccountRooms::clone(known);
+            own.followed.remove(room_id);
+            own.inbox.retain(|item| item.room_id != room_id);
+            own.thread_markers.retain(|_, marker| marker.last.room_id != room_id);
+            own.saved.retain(|_, room| room != room_id);
+            own.timers = own.timers.without_room(room_id);
+            if own != **known {
+                self.replace(user, Some(own.into()));
+                self.changed.insert(user.clone());
+            }
+        }
+        for user in self.notes.names_where(|notes| notes.released.read.contains_key(room_id)) {
+            self.change_notes(&user, |notes| {
+                notes.released.read.remove(room_id);
+                notes.read_up_to.remove(room_id);
+            });
         }
     }
 
@@ -190,6 +221,28 @@ impl Marks {
 }
 
 impl MarkEditor<'_> {
+    /// Sets what `user` is told of `room_id`. Fails if the list was too full for that room.
+    pub(super) fn set_notify(
+        &mut self,
+        user: &str,
+        room_id: &str,
+        notify: Option<Notify>,
+    ) -> Result<(), Denial> {
+        let is_muted = self.marks.has_muted(user, room_id);
+        let changes_muting = notify.is_some_and(|notify| is_muted != (notify == Notify::Nothing));
+        let moves_start = changes_muting && self.now.has_rules(V0_10);
+        if moves_start {
+            self.keep_announcements(user, room_id);
+        }
+        let followed =
+            self.marks.change(user).followed.get_mut(room_id).ok_or(Denial::TooManyRooms)?;
+        followed.notify = notify.unwrap_or(followed.notify);
+        if moves_start {
+            followed.announced_after = self.now.index;
+        }
+        Ok(())
+    }
+
     /// Puts `room_id` on the list of the account `user`, as read up to the index `since`. Returns false if it is there already, or the list
     /// is full.
     pub(super) fn add_to_list(&mut self, user: &str, room_id: &str, since: Index) -> bool {
@@ -197,10 +250,14 @@ impl MarkEditor<'_> {
             return false;
         }
         let notify = self.rooms.default_notify(room_id);
+        let announced_after = if self.now.has_rules(V0_10) { self.now.index - 1 } else { 0 };
         let followed = &mut self.marks.change(user).followed;
         let is_added = followed.len() < FOLLOWED_MAX
             && followed
-                .insert(room_id.into(), Followed { since, notify, ..Followed::default() })
+                .insert(
+                    room_id.into(),
+                    Followed { since, notify, announced_after, ..Followed::default() },
+                )
                 .is_none();
         self.marks.index(user, room_id, is_added);
         is_added

@@ -73,6 +73,17 @@ impl Marks {
             |rooms| rooms.inbox.iter().any(|item| item.ms > latest_ms),
             |rooms| Arc::make_mut(rooms).inbox.iter_mut().for_each(|item| set_back(&mut item.ms)),
         );
+        self.by_user.change_where(
+            |rooms| rooms.thread_markers.values().any(|marker| marker.last.ms > latest_ms),
+            |rooms| {
+                let markers = Arc::make_mut(rooms).thread_markers.values_mut();
+                markers.for_each(|marker| set_back(&mut marker.last.ms));
+            },
+        );
+        self.announcements.change_where(
+            |items| items.iter().any(|item| item.ms > latest_ms),
+            |items| Arc::make_mut(items).iter_mut().for_each(|item| set_back(&mut item.ms)),
+        );
     }
 
     pub(super) fn change_notes(&mut self, user: &str, change: impl FnOnce(&mut Notes)) {

@@ -6,15 +6,16 @@
 use std::collections::BTreeMap;
 
 use super::Marks;
+use crate::domain::ids::partners;
 use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::Message;
 use crate::protocol::content::{InboxItem, ReadPosition, Reason};
 use crate::server::chat_state::store::{MessageStore, Read, Seek};
-use crate::server::chat_state::upgrade::RulesVersion::V0_9;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_9, V0_10};
 use crate::server::chat_state::{MarkEditor, MessageStorage, Overview};
 use crate::server::planted::ChatFault;
 
-/// The most read markers of a user. The oldest one makes room for another.
+/// Beyond this number of read markers, a user loses the oldest one. Under the rules of 0.10 it is one that decides no count.
 const MARKERS_MAX: usize = 1000;
 /// The most entries that are looked at to find the message that a time means, because the node is locked meanwhile.
 const COPIES_MAX: usize = 200;
@@ -67,7 +68,14 @@ impl Marks {
         rooms.filter_map(|room| Some((room.clone(), self.read_marker(user, room)?))).collect()
     }
 
-    fn put_read_marker(&mut self, user: &str, room_id: &str, marker: ReadPosition) {
+    /// Only a marker whose room `is_spare` makes room for the new one.
+    fn put_read_marker(
+        &mut self,
+        user: &str,
+        room_id: &str,
+        marker: ReadPosition,
+        is_spare: impl Fn(&Self, &str) -> bool,
+    ) {
         self.change_notes(user, |notes| {
             let times = &mut notes.released.read;
             times.insert(room_id.into(), marker.until);
@@ -75,14 +83,17 @@ impl Marks {
                 Some(index) => notes.read_up_to.insert(room_id.into(), index),
                 None => notes.read_up_to.remove(room_id),
             };
-            if times.len() > MARKERS_MAX
-                && let Some((oldest, _)) = times.iter().min_by_key(|(_, until)| **until)
-            {
-                let oldest = oldest.clone();
-                times.remove(&oldest);
-                notes.read_up_to.remove(&oldest);
-            }
         });
+        let notes = self.user_notes(user).filter(|notes| notes.read.len() > MARKERS_MAX);
+        let spare = notes.into_iter().flat_map(|notes| &notes.read);
+        let oldest =
+            spare.filter(|(room, _)| is_spare(self, room)).min_by_key(|(_, until)| **until);
+        if let Some(oldest) = oldest.map(|(room, _)| room.clone()) {
+            self.change_notes(user, |notes| {
+                notes.released.read.remove(&oldest);
+                notes.read_up_to.remove(&oldest);
+            });
+        }
     }
 }
 
@@ -142,7 +153,14 @@ impl MarkEditor<'_> {
         let known = self.marks.read_marker(user, room_id);
         let marker = known.map_or(read, |known| known.advanced(read));
         if known != Some(marker) {
-            self.marks.put_read_marker(user, room_id, marker);
+            if self.marks.has_unread_announcement(user, room_id) {
+                self.marks.note_changed(user);
+            }
+            let (messages, keeps_counts) = (self.messages, self.now.has_rules(V0_10));
+            self.marks.put_read_marker(user, room_id, marker, |marks, room_id| {
+                let is_listed = partners(room_id).is_some() || marks.follows(user, room_id);
+                !(keeps_counts && is_listed && messages.has_room(room_id))
+            });
         }
         known != Some(marker)
     }

@@ -25,6 +25,10 @@ impl Timers {
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
+
+    pub(super) fn without_room(&self, room_id: &str) -> Self {
+        Self(self.0.iter().filter(|timer| timer.room_id != room_id).cloned().collect())
+    }
 }
 
 impl Timer {

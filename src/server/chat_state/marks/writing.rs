@@ -8,19 +8,18 @@ use std::sync::Arc;
 use crate::domain::Index;
 use crate::domain::ids::partners;
 use crate::protocol::Message;
+use crate::protocol::content::ReadThread;
+use crate::server::chat_state::MarkEditor;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::upgrade::RulesVersion::V0_8;
-use crate::server::chat_state::{MarkEditor, Overview};
 
 /// The end of the id of a CHAT that marks nothing as read.
-const KEEPS_UNREAD: &str = "-keep-unread";
+pub(crate) const KEEPS_UNREAD: &str = "-keep-unread";
 
 /// Whether the writer of `chat` has asked that it marks nothing as read.
 pub(crate) fn keeps_unread(chat: &Message) -> bool {
     chat.message_id.ends_with(KEEPS_UNREAD)
 }
-
-impl Overview<'_> {}
 
 impl MarkEditor<'_> {
     /// The writer of `chat` has seen the earlier messages if it `is_in_room`, and the earlier replies to `root`, unless it says otherwise.
@@ -32,8 +31,8 @@ impl MarkEditor<'_> {
         if is_in_room {
             self.note_written(user, room_id, self.now.index);
         }
-        if root.is_some() {
-            self.marks.mark_read(user, |item| item.thread == root);
+        if let Some(index) = root {
+            self.read_thread(user, room_id, ReadThread { index, up_to: Index::MAX });
         }
     }
 
@@ -57,6 +56,9 @@ impl MarkEditor<'_> {
     fn note_written(&mut self, user: &str, room_id: &str, seq: Index) {
         self.list_conversation(user, room_id, seq);
         self.end_unread_mark(user, room_id);
+        if self.marks.has_unread_announcement(user, room_id) {
+            self.marks.note_changed(user);
+        }
         let rooms = self.marks.by_user.get_mut(user).map(Arc::make_mut);
         if let Some(followed) = rooms.and_then(|rooms| rooms.followed.get_mut(room_id)) {
             followed.since = seq;

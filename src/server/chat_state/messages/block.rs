@@ -106,6 +106,9 @@ pub(in crate::server::chat_state) struct Head {
     pub(super) changes: u32,
     #[serde(skip_serializing_if = "is_zero")]
     quiet: u32,
+    /// Those of the quiet messages that [count as replies](Details::counts_as_reply).
+    #[serde(skip_serializing_if = "is_zero")]
+    replies: u32,
     #[serde(rename = "bytes")]
     text_bytes: u32,
     /// The least and the greatest time of the messages and tombstones, in milliseconds since 1970.
@@ -125,6 +128,11 @@ impl Head {
     /// Whether there is a message or a tombstone.
     pub(super) fn has_times(&self) -> bool {
         self.messages > 0 || self.tombstones > 0
+    }
+
+    /// The number of imported messages. It includes the replies from before the rules of 0.10.
+    pub(super) fn imported(&self) -> u64 {
+        self.quiet.saturating_sub(self.replies).into()
     }
 
     /// Whether discarding the entries up to `seq` discards one of these.
@@ -161,6 +169,7 @@ impl Head {
         let is_message = matches!(entry, Item::Message(_));
         self.messages += u32::from(is_message);
         self.quiet += u32::from(is_message && Details::are_quiet(details));
+        self.replies += u32::from(is_message && Details::are_of_reply(details));
         self.tombstones += u32::from(!is_message);
         // Fits: a block is much shorter than 4 GiB.
         self.text_bytes += text.len() as u32;

@@ -12,6 +12,7 @@ use crate::protocol::Message;
 use crate::protocol::content::Deletion;
 use crate::protocol::content::audit::{Act, Record};
 use crate::server::chat_state::store::{Key, MessageStore, Needs, Read};
+use crate::server::chat_state::upgrade::RulesVersion::V0_10;
 use crate::server::chat_state::{Denial, Effect, MessageEditor, People};
 
 impl MessageStorage {
@@ -106,6 +107,10 @@ impl MessageEditor<'_> {
             }
             _ => return Effect::Refused(Denial::NotFound),
         };
+        let details = || self.messages.details(room_id, place).expect("the entry was prepared");
+        if self.now.has_rules(V0_10) && details().extras.readers.is_some() {
+            return Effect::Refused(Denial::OF_SERVERS);
+        }
         let deleted = self.messages.delete(room_id, place, seq);
         if deleted && author != *user {
             let record =
@@ -118,6 +123,10 @@ impl MessageEditor<'_> {
     /// Removes what belonged to the deleted message at `index`.
     pub(crate) fn forget_deleted(&mut self, room_id: &str, index: Index) {
         self.marks.remove_from_inboxes(index);
+        if self.now.has_rules(V0_10) {
+            self.marks.withdraw_announcement(room_id, index);
+            self.edit_marks().remove_reply(room_id, index);
+        }
         self.messages.unpin(room_id, index);
         self.marks.unsave_deleted(index);
         self.files.drop_messages(None, index, index);

@@ -9,6 +9,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::revisions::PARTICIPANTS_MAX;
 use crate::domain::{Index, UserId};
 use crate::protocol::content::extras::Extras;
 use crate::protocol::content::{Cause, Reaction, SharedFile, Update};
@@ -17,6 +18,8 @@ use crate::protocol::content::{Cause, Reaction, SharedFile, Update};
 const QUIET: u8 = 1;
 /// The same for a row that has nothing but its [`Origin`].
 const PLAIN: u8 = 2;
+/// The same for a quiet row that is [counted as a reply](Details::counts_as_reply).
+const REPLY: u8 = 3;
 
 /// Where a row stands at the [site](crate::server::chat_state::sites) from which it was copied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,10 +45,13 @@ pub(crate) struct Details {
     /// For a root: the indexes of its replies.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) replies: Vec<Index>,
-    /// The first users who have replied.
+    /// The users who have replied. Before the rules of 0.10, only the first ones.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) repliers: Vec<UserId>,
-    /// The first accounts that the root or a reply has mentioned by name.
+    /// Whether `repliers` fills an UPDATE, and still lacks nobody.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) has_all_repliers: bool,
+    /// Likewise, the accounts that the root or a reply has mentioned by name.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) mentioned: Vec<UserId>,
     /// Who was in the named groups that it mentions. They may have changed when it is edited, or reaches another site.
@@ -71,6 +77,9 @@ pub(crate) struct Details {
     /// For a reply: whether it also counts as a message of its room.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) in_room: bool,
+    /// For a reply that its room does not show: whether its block counts it apart from imported messages. Needs the rules of 0.10.
+    #[serde(rename = "reply", skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) counts_as_reply: bool,
     /// For the row of a change, which has nothing else.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) cause: Option<Cause>,
@@ -106,8 +115,13 @@ impl Details {
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         if *self != Self::default() {
-            let mark = if self.only_in_thread().is_some() || self.imported { QUIET } else { 0 };
-            bytes.push(if self.is_empty() { PLAIN } else { mark });
+            bytes.push(match self.only_in_thread() {
+                Some(_) if self.counts_as_reply => REPLY,
+                Some(_) => QUIET,
+                None if self.imported => QUIET,
+                None if self.is_empty() => PLAIN,
+                None => 0,
+            });
             serde_json::to_writer(&mut bytes, self).expect("details serialise");
         }
         bytes
@@ -115,7 +129,12 @@ impl Details {
 
     /// Whether a message with these `bytes` of details never counts as unread in its room.
     pub(super) fn are_quiet(bytes: &[u8]) -> bool {
-        bytes.first() == Some(&QUIET)
+        matches!(bytes.first(), Some(&(QUIET | REPLY)))
+    }
+
+    /// Whether they are those of a message that [counts as a reply](Self::counts_as_reply).
+    pub(super) fn are_of_reply(bytes: &[u8]) -> bool {
+        bytes.first() == Some(&REPLY)
     }
 
     /// Whether `user` has reacted to this message, or is the one whose reaction this change notes.
@@ -141,16 +160,20 @@ impl Details {
     pub(super) fn remove_reply(&mut self, seq: Index) {
         self.replies.retain(|reply| *reply != seq);
         if self.replies.is_empty() {
-            (self.repliers, self.mentioned, self.last_reply_ms) = Default::default();
+            (self.repliers, self.has_all_repliers, self.mentioned, self.last_reply_ms) =
+                Default::default();
         }
     }
 
-    /// What clients are told.
+    /// What clients are told, apart from the result of a poll.
     pub(crate) fn to_update(&self) -> Update {
-        let Self { thread, repliers, last_reply_ms, edited_ms, reactions, files, imported, .. } =
-            self.clone();
+        let Self { thread, last_reply_ms, edited_ms, imported, .. } = *self;
+        let (reactions, files) = (self.reactions.clone(), self.files.clone());
         let replies = self.replies.len() as u64;
+        let repliers = self.repliers.iter().take(PARTICIPANTS_MAX).cloned().collect();
         Update {
+            replier_count: if self.has_all_repliers { self.repliers.len() as u64 } else { 0 },
+            readers: self.extras.readers,
             thread,
             replies,
             repliers,

@@ -2,14 +2,19 @@
 
 use super::details::Details;
 use crate::domain::Index;
+use crate::protocol::content::extras::{Extras, NewReaders};
 use crate::protocol::stamped_chat::for_readers;
 use crate::protocol::{Draft, Entry, Message, TextKind};
 use crate::server::chat_state::firing::{is_fired, is_reminder};
+use crate::server::chat_state::marks::writing::KEEPS_UNREAD;
 use crate::server::chat_state::store::MessageStore;
 use crate::server::chat_state::upgrade::RulesVersion::V0_3;
 use crate::server::chat_state::{Effect, MessageEditor};
 
 use std::borrow::Cow;
+
+/// The sender of what the servers say for an operator, who has no user name.
+const OPERATOR: &str = "operator";
 
 impl MessageEditor<'_> {
     /// Applies the CHAT at `seq` of the session `id`.
@@ -35,6 +40,7 @@ impl MessageEditor<'_> {
         let details = Details {
             thread: thread.as_ref().map(|it| it.root),
             in_room,
+            counts_as_reply: thread.as_ref().is_some_and(|thread| thread.counts_as_reply),
             files,
             extras: self.files.attach_picture(self.people, (entry, seq), extras),
             grouped: self.people.grouped_in(entry),
@@ -50,6 +56,35 @@ impl MessageEditor<'_> {
             self.edit_marks().announce(entry, thread, &details.grouped);
         }
         Effect::Stored
+    }
+
+    /// Tells in the history of `room_id` that `entry` has made it public or private. A room that is closed before its first message says nothing.
+    pub(crate) fn tell_readers(&mut self, entry: &Message, room_id: &str) {
+        let (readers, text) = match (
+            self.rooms.is_private(room_id),
+            self.messages.has_room(room_id),
+        ) {
+            (true, false) => return,
+            (true, true) => (
+                NewReaders::Members,
+                "made this room private. Only its members and admins can read it now.",
+            ),
+            (false, _) => (
+                NewReaders::Everybody,
+                "made this room public. Everybody in this chat can read it now, also the earlier messages.",
+            ),
+        };
+        let sender = if entry.sender_id.is_empty() { OPERATOR } else { &entry.sender_id };
+        let said = Message::chat(sender, Draft::action(text).post()).in_room(room_id);
+        let said = said.with_id(format!("readers-{}{KEEPS_UNREAD}", self.now.index));
+        let extras = Extras { readers: Some(readers), ..Extras::default() };
+        let said = Message { session: entry.session.clone(), ..said };
+        self.messages.store_with(
+            self.now.index,
+            &said,
+            self.now.ms,
+            &Details { extras, ..Details::default() },
+        );
     }
 
     /// Tells in the history of its room that the TOPIC `entry` has changed the topic.

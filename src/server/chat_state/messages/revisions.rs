@@ -9,21 +9,24 @@ use crate::protocol::content::controls::Revision;
 use crate::protocol::content::extras::Extras;
 use crate::protocol::content::home::Pin;
 use crate::protocol::content::link_preview::LinkPreview;
+use crate::protocol::content::poll::{NUMBERS, Poll, Tally, options_in};
 use crate::protocol::content::{Cause, Position, React, Reaction, Update};
 use crate::protocol::stamped_chat::shown_as;
 use crate::protocol::{Change, Entry, Event, Message, TextKind};
 use crate::server::chat_state::store::{Key, MessageStore, Needs, Read};
-use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7, V0_8, V0_9};
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_7, V0_8, V0_9, V0_10};
 use crate::server::chat_state::{Denial, MessageEditor, Noted, Rights};
 
 /// The most different emoji of a message.
 pub(crate) const EMOJI_MAX: usize = 50;
 /// The most reactions of a message.
 pub(crate) const REACTIONS_MAX: usize = 1000;
-/// The most replies of a thread.
+/// The same for a poll, with its votes.
+pub(crate) const VOTES_MAX: usize = 25_000;
+/// The most replies that people can add to a thread. An import may bring more.
 pub(crate) const REPLIES_MAX: usize = 5000;
-/// A root remembers this many users who have replied, and as many who were mentioned.
-const PARTICIPANTS_MAX: usize = 100;
+/// An UPDATE lists this many users who have replied. Before the rules of 0.10, a root remembers no more, and as many who were mentioned.
+pub(super) const PARTICIPANTS_MAX: usize = 100;
 
 /// The index of the earlier message that `entry` changes, or replies to.
 pub(crate) fn target_of(entry: &Message, change: &Change) -> Option<Index> {
@@ -47,8 +50,12 @@ pub(crate) struct Thread {
     pub(crate) root: Index,
     /// Those who have written in it, or were mentioned.
     pub(crate) participants: Vec<UserId>,
+    /// The indexes of all its replies.
+    pub(crate) replies: Vec<Index>,
     /// Whether that reply also goes to the room.
     pub(crate) in_room: bool,
+    /// See [`Details::counts_as_reply`].
+    pub(crate) counts_as_reply: bool,
 }
 
 impl MessageStorage {
@@ -71,6 +78,21 @@ impl MessageStorage {
         Ok(root.replies.len() >= REPLIES_MAX)
     }
 
+    /// What clients are told of the `details` of the message at `index`.
+    pub(crate) fn describe(&self, room_id: &str, index: Index, details: &Details) -> Read<Update> {
+        let has_votes = details.reactions.iter().any(|given| NUMBERS.contains(&&*given.emoji));
+        let said = if has_votes || details.extras.is_closed {
+            self.message(room_id, index)?
+        } else {
+            None
+        };
+        let tally = said.and_then(|said| {
+            Some(said.post().poll()?.tally(said.post().text(), &details.reactions))
+        });
+        let poll = tally.map(|tally| Tally { closed: details.extras.is_closed, ..tally }.into());
+        Ok(Update { poll, ..details.to_update() })
+    }
+
     /// The UPDATE with the details of the message or tombstone at `index`. `None` if it has none to tell.
     pub(crate) fn update_of(&self, room_id: &str, index: Index) -> Read<Option<Message<Event>>> {
         let details = self.details(room_id, index)?;
@@ -79,14 +101,15 @@ impl MessageStorage {
         }
         let found = self.find(room_id, Key::WithoutText(index))?.pop();
         let told = found.filter(|it| it.is_chat() || !details.replies.is_empty());
-        Ok(told.map(|said| as_update(&said, details.to_update())))
+        let update = self.describe(room_id, index, &details)?;
+        Ok(told.map(|said| as_update(&said, update)))
     }
 
     /// The UPDATEs that precede the message at `index`, or the notice of its deletion: that of its root, and its own.
     pub(crate) fn updates_before(&self, room_id: &str, index: Index) -> Read<Vec<Message<Event>>> {
         let mut updates = Vec::new();
         if let Some(root) = self.details(room_id, index)?.thread {
-            let update = self.details(room_id, root)?.to_update();
+            let update = self.describe(room_id, root, &self.details(room_id, root)?)?;
             let found = self.find(room_id, Key::WithoutText(root))?.pop();
             updates.extend(found.map(|said| as_update(&said, update)));
         }
@@ -110,7 +133,8 @@ impl MessageStorage {
             return Ok(None);
         };
         let text = has_text.then(|| said.post().clone());
-        let update = Update { text, cause, ..self.details(room_id, of)?.to_update() };
+        let update =
+            Update { text, cause, ..self.describe(room_id, of, &self.details(room_id, of)?)? };
         let position = Some(Position::Sequence(seq));
         Ok(Some(Message { position, ..as_update(&said, update) }))
     }
@@ -146,7 +170,7 @@ impl MessageEditor<'_> {
 
     /// Applies the EDIT at `seq`.
     pub(crate) fn edit(&mut self, entry: &Message, edit: Revision, seq: Index, id: &str) -> Noted {
-        let Revision { index, text, panel, remove_preview, link_preview } = edit;
+        let Revision { index, text, panel, remove_preview, link_preview, close_poll } = edit;
         let panel = panel.filter(|_| self.now.has_rules(V0_7));
         let (said, details) = self.to_change(entry, id, index)?;
         if said.sender_id != entry.sender_id || !self.people.is_own(&said, (id, &entry.sender_id)) {
@@ -157,6 +181,12 @@ impl MessageEditor<'_> {
         }
         if link_preview.is_some() && self.now.has_rules(V0_9) {
             return Ok(self.set_preview(&said, details, link_preview, seq));
+        }
+        if close_poll && self.now.has_rules(V0_10) {
+            return self.close_poll(&said, details, seq);
+        }
+        if details.extras.readers.is_some() {
+            return Err(Denial::OF_SERVERS);
         }
         let old = said.post();
 
@@ -194,8 +224,6 @@ impl MessageEditor<'_> {
 
     /// Gives `said` the card `preview`, or removes its card, by the entry at `seq`. Returns whether that is a change. A card never
     /// replaces another one, and is dropped if an edit has removed its link meanwhile.
-    ///
-    /// The change has no cause: released clients cannot read a new one, and would announce an edit of the text.
     fn set_preview(
         &mut self,
         said: &Message,
@@ -215,36 +243,55 @@ impl MessageEditor<'_> {
             }
             _ => return false,
         }
-        self.messages.revise(said, &details);
-        let change = Details { is_erased: true, ..Details::default() };
-        self.messages.append_change(&said.room_id, index, seq, &change);
+        self.revise_without_cause(said, &details, seq);
         true
+    }
+
+    fn close_poll(&mut self, said: &Message, mut details: Details, seq: Index) -> Noted {
+        said.post().poll().ok_or(Denial::NO_POLL)?;
+        let was_open = !std::mem::replace(&mut details.extras.is_closed, true);
+        if was_open {
+            self.revise_without_cause(said, &details, seq);
+        }
+        Ok(was_open)
+    }
+
+    /// Gives `said` these `details` by the entry at `seq`. Released clients cannot read a new cause, and would take `edit` for a new text.
+    fn revise_without_cause(&mut self, said: &Message, details: &Details, seq: Index) {
+        self.messages.revise(said, details);
+        let change = Details { is_erased: true, ..Details::default() };
+        self.messages.append_change(&said.room_id, said.seq.unwrap_or_default(), seq, &change);
     }
 
     /// Applies the REACT at `seq`.
     pub(crate) fn react(&mut self, entry: &Message, react: React, seq: Index, id: &str) -> Noted {
         let React { index, emoji, remove } = react;
         let (said, mut details) = self.to_change(entry, id, index)?;
-        let (by, all) = (entry.sender_id.clone(), &mut details.reactions);
-        let at = all.iter().position(|known| known.emoji == emoji).unwrap_or_else(|| {
-            all.push(Reaction { emoji: emoji.clone(), by: Vec::new() });
-            all.len() - 1
-        });
-        if all[at].by.contains(&by) != remove {
+        let poll = said.post().poll().filter(|_| self.now.has_rules(V0_10));
+        let options = poll.map_or(&[][..], |_| options_in(said.post().text()));
+        let (by, all, is_vote) =
+            (&entry.sender_id, &mut details.reactions, options.contains(&&*emoji));
+        if is_vote && details.extras.is_closed {
+            return Err(Denial::CLOSED_POLL);
+        }
+        let own = Reaction::of_user(all, by);
+        let replaced = options.iter().filter(|_| is_vote && !remove && poll == Some(Poll::One));
+        for option in replaced.filter(|option| **option != emoji) {
+            Reaction::set(all, by, option, false);
+        }
+        Reaction::set(all, by, &emoji, !remove);
+        if Reaction::of_user(all, by) == own {
             return Ok(false);
         }
-        let cause = if remove {
-            all[at].by.retain(|user| *user != by);
-            all.retain(|known| !known.by.is_empty());
-            Cause::Unreact { by, emoji }
-        } else {
-            all[at].by.push(by.clone());
-            Cause::React { by, emoji }
-        };
-        if all.len() > EMOJI_MAX || all.iter().map(|it| it.by.len()).sum::<usize>() > REACTIONS_MAX
-        {
+        let count: usize = all.iter().map(|given| given.by.len()).sum();
+        if poll.is_some() && count > VOTES_MAX {
+            return Err(Denial::TooManyVotes);
+        }
+        if all.len() > EMOJI_MAX || poll.is_none() && count > REACTIONS_MAX {
             return Err(Denial::TooManyReactions);
         }
+        let by = by.clone();
+        let cause = if remove { Cause::Unreact { by, emoji } } else { Cause::React { by, emoji } };
         self.messages.revise(&said, &details);
         self.messages.note_change(&entry.room_id, index, seq, cause);
         Ok(true)
@@ -255,11 +302,12 @@ impl MessageEditor<'_> {
         let (named, room_id) = (target_of(entry, &Change::Chat)?, &entry.room_id);
         let root = self.target(room_id, named)?.1.thread.unwrap_or(named);
         let (said, mut details) = self.target(room_id, root)?;
-        if details.replies.len() >= REPLIES_MAX {
+        let is_unlimited = self.now.has_rules(V0_10);
+        if details.replies.len() >= REPLIES_MAX && !is_unlimited {
             return None;
         }
         let add = |users: &mut Vec<UserId>, user: UserId| {
-            if users.len() < PARTICIPANTS_MAX && !users.contains(&user) {
+            if (is_unlimited || users.len() < PARTICIPANTS_MAX) && !users.contains(&user) {
                 users.push(user);
             }
         };
@@ -269,15 +317,21 @@ impl MessageEditor<'_> {
         for user in named.chain(details.grouped.clone()).chain(self.people.grouped_in(entry)) {
             add(&mut details.mentioned, user);
         }
+        let was_complete = details.repliers.len() < PARTICIPANTS_MAX;
         add(&mut details.repliers, entry.sender_id.clone());
+        details.has_all_repliers |=
+            is_unlimited && was_complete && details.repliers.len() == PARTICIPANTS_MAX;
         details.replies.push(seq);
         details.last_reply_ms = Some(ms);
         self.messages.revise(&said, &details);
         let participants = [vec![said.sender_id], details.repliers, details.mentioned].concat();
+        let in_room = self.now.has_rules(V0_4) && goes_to_room(entry);
         Some(Thread {
             root,
             participants,
-            in_room: self.now.has_rules(V0_4) && goes_to_room(entry),
+            replies: details.replies,
+            in_room,
+            counts_as_reply: self.now.has_rules(V0_10) && !in_room,
         })
     }
 }

@@ -14,15 +14,15 @@ use super::People;
 use crate::domain::hash::hash_of;
 use crate::domain::ids::Name;
 use crate::domain::provider::Subject;
-use crate::domain::sentence::text;
+use crate::domain::sentence::{Sentence, text};
 use crate::domain::{Index, UserId};
 use crate::protocol::{Code, Refusal};
 use crate::server::chat_state::rooms::old_lists;
 use crate::server::chat_state::store::{MessageStore, WhichRooms};
-use crate::server::chat_state::upgrade::RulesVersion::V0_4;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_4, V0_10};
 use crate::server::chat_state::{Denial, MessageStorage, PeopleEditor};
 
-/// The most removed accounts that are remembered. The one that was removed first makes room for another.
+/// Before the rules of 0.10: the most removed accounts that are remembered. The one that was removed first makes room for another.
 const FORMER_MAX: usize = 100_000;
 
 /// By name: the indexes of the entries that have created and removed its last account.
@@ -89,6 +89,11 @@ impl People {
         numbered.find(|other| self.is_for_newcomers(other)).expect("fewer names are known")
     }
 
+    /// Says that a newcomer cannot have `name`, and proposes a free one.
+    pub(crate) fn name_is_taken(&self, name: &Name) -> Sentence {
+        text!("this name is taken; choose another one, such as {free}", free = self.free_name(name))
+    }
+
     /// Refuses a new account with a retired `name`, and proposes a free one.
     pub(crate) fn must_not_be_retired(&self, name: &Name) -> Result<(), Refusal> {
         if !self.is_retired(name) {
@@ -109,9 +114,14 @@ impl People {
             && self.removed.subjects.contains(&digest_of(subject))
     }
 
-    /// Whether an earlier account had the name of the account `name`.
+    /// The indexes between which an earlier account had the name of the account `name`.
+    pub(crate) fn former_tenure(&self, name: &str) -> Option<(Index, Index)> {
+        self.removed.former.get(name).copied().filter(|_| self.has_account(name))
+    }
+
+    /// Whether there was such an account.
     pub(crate) fn has_namesake(&self, name: &str) -> bool {
-        self.has_account(name) && self.removed.former.contains_key(name)
+        self.former_tenure(name).is_some()
     }
 
     /// Whether messages of `user` are being deleted. Nobody may take the name then: the deletions would show with whom the account has
@@ -136,7 +146,6 @@ impl PeopleEditor<'_> {
         let digest = linked.map(|it| digest_of(&it.subject));
         let subjects = &mut self.people.removed.subjects;
         subjects.extend(digest);
-        subjects.drain(..subjects.len().saturating_sub(FORMER_MAX));
         let since = self.people.accounts.remove(name).ok_or(Denial::NoAccount)?.since;
         self.follow_rights(name);
         self.people.leave_groups(name);
@@ -145,7 +154,7 @@ impl PeopleEditor<'_> {
         if self.now.has_rules(V0_4) {
             self.files.drop_uploads_of(name);
             self.people.removed.former.insert(name.into(), (since, seq));
-            if self.people.removed.former.len() > FORMER_MAX {
+            if self.people.removed.former.len() > FORMER_MAX && !self.now.has_rules(V0_10) {
                 let first = self.people.removed.former.values().map(|(_, removed)| *removed).min();
                 self.people.removed.former.retain(|_, (_, removed)| Some(*removed) != first);
             }
@@ -173,13 +182,26 @@ impl PeopleEditor<'_> {
         Ok(())
     }
 
-    /// All messages are deleted of the account that the entry `removed` has removed. Its topics go, too.
+    /// Lets the leader delete what the last removed account with the name of the account `name` has written.
+    pub(crate) fn erase_former(&mut self, name: &str) -> Result<(), Denial> {
+        let tenure = self.people.former_tenure(name).filter(|_| self.now.has_rules(V0_10));
+        let (since, removed) = tenure.ok_or(Denial::NoAccount)?;
+        let erasure = Erasure { user: name.into(), since, removed };
+        if !self.people.removed.erasures.contains(&erasure) {
+            self.people.removed.erasures.push(erasure);
+        }
+        Ok(())
+    }
+
+    /// All messages are deleted of the account that the entry `removed` has removed. Its topics go, too, unless another account has its name.
     pub(crate) fn finish_erasure(&mut self, removed: Index) {
         let Some(at) = self.people.removed.erasures.iter().position(|it| it.removed == removed)
         else {
             return;
         };
         let Erasure { user, .. } = self.people.removed.erasures.remove(at);
-        self.rooms.drop_topics_of(&user);
+        if !(self.now.has_rules(V0_10) && self.people.has_account(&user)) {
+            self.rooms.drop_topics_of(&user);
+        }
     }
 }

@@ -68,6 +68,8 @@ use crate::protocol::content::is_authenticated;
 
 mod seen;
 
+/// The most sessions of one account, on all servers together: each gets a copy of what is said. The same on all servers, so it is no setting.
+pub(crate) const SESSIONS_MAX: usize = 50;
 /// How many message ids of a session are remembered.
 pub(crate) const SESSION_IDS_MAX: usize = 1024;
 /// How long a session is remembered after its last message, in milliseconds of log time.

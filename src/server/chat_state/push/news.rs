@@ -89,15 +89,13 @@ impl<'a> Overview<'a> {
 
     /// The last unread mention or reply of each room that `user` has not muted.
     fn last_in_inbox(self, user: &str, indexes: &Range<Index>) -> BTreeMap<&'a str, Index> {
-        let inbox = self.0.marks.inbox(user);
-        let new = &inbox[inbox.partition_point(|item| item.index < indexes.start)..];
-        let unread = new.iter().filter(|item| {
+        let unread = self.unread_items(user, indexes.start).into_iter().filter(|item| {
             let followed = self.0.marks.followed(user, &item.room_id);
             let is_seen =
                 item.thread.is_none() && followed.is_some_and(|it| it.since >= item.index);
             item.index < indexes.end
                 && item.reason != Reason::Invitation
-                && !(item.is_read || is_seen)
+                && !is_seen
                 && followed.is_none_or(|it| it.notify != Notify::Nothing)
         });
         let mut last = BTreeMap::new();

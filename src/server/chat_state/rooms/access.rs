@@ -106,9 +106,10 @@ impl Rooms {
         }
     }
 
-    /// Whether `room_id` has an access list, or fewer than `most` rooms have one.
+    /// Whether `room_id` has an access list, or fewer than `most` rooms have one. Deleted rooms do not count.
     pub(crate) fn has_space_for_access_list(&self, room_id: &str, most: usize) -> bool {
-        self.access.contains_key(room_id) || self.access.len() < most
+        let in_use = || self.access.values().filter(|access| !access.is_deleted).count();
+        self.access.contains_key(room_id) || self.access.len() < most || in_use() < most
     }
 
     pub(crate) fn default_notify(&self, room_id: &str) -> Notify {
@@ -125,6 +126,9 @@ impl RoomEditor<'_> {
         room_id: &str,
         change: &AccessChange,
     ) -> Result<(), Denial> {
+        if self.rooms.is_deleted(room_id) {
+            return Err(Denial::DELETED_ROOM);
+        }
         let by = session.map(|session| self.people.account_of(session).0);
         if by.is_some_and(|by| !self.rights().is_reader(by, room_id)) {
             return Err(Denial::NO_READER);

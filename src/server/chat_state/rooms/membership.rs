@@ -200,7 +200,7 @@ impl RoomEditor<'_> {
             return Ok(true);
         }
         if !self.rights().is_reader(user, room_id) {
-            return Err(Denial::NO_READER);
+            return Err(self.rooms.why_closed(room_id));
         }
         // Clients send it with each join, so it is no error.
         if self.now.has_rules(V0_5) && self.rights().reads_as_admin(user, room_id) {
@@ -213,6 +213,6 @@ impl RoomEditor<'_> {
             room_id,
             MemberChange::Follow(if was_there { 0 } else { seq }),
         );
-        self.marks.set_notify(user, room_id, notify).map(|()| true)
+        self.edit_marks().set_notify(user, room_id, notify).map(|()| true)
     }
 }

@@ -19,6 +19,7 @@ use crate::server::chat_state::SharedTable;
 
 pub(super) mod access;
 pub(super) mod access_index;
+mod deletion;
 pub(super) mod invitations;
 pub(super) mod joins;
 pub(super) mod lasting;

@@ -22,7 +22,7 @@ impl RoomEditor<'_> {
     /// Whether the session `id` may act under its name, and read the room of `entry`.
     pub(crate) fn check_joining(&self, entry: &Message, id: &str) -> Result<(), Denial> {
         self.people.fault_of_sender(id, entry).map_or(Ok(()), Err)?;
-        self.rights().may_read(id, &entry.room_id).then_some(()).ok_or(Denial::NO_READER)
+        self.rights().check_reading(id, &entry.room_id)
     }
 
     /// Applies a JOIN_ROOM. A user who enters a room that nobody used becomes its first moderator. What is left of an earlier

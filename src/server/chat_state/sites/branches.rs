@@ -18,8 +18,9 @@ use super::views::{Mirror, Stamps};
 use super::{Sites, Stamp};
 use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::Message;
-use crate::protocol::content::{Cause, Reaction};
+use crate::protocol::content::{Cause, Reaction, ReadThread};
 pub(crate) use crate::protocol::sites::changes::{Identity, Stray};
+use crate::server::chat_state::marks::threads::ThreadMarker;
 use crate::server::chat_state::messages::details::Details;
 use crate::server::chat_state::store::{Key, MessageStore, Read};
 use crate::server::chat_state::upgrade::RulesVersion::{V0_7, V0_9};
@@ -152,15 +153,14 @@ impl RowMarks {
                 return former < other.edited_ms;
             }
             Cause::Pin | Cause::Unpin => self.pinned = other.pinned,
+            // A vote may have replaced another one.
+            Cause::React { by, .. } if other.reactions_of.is_some() => {
+                Reaction::replace(&mut self.reactions, by, &other.reactions);
+            }
             Cause::React { by, emoji } | Cause::Unreact { by, emoji } => {
                 let is_kept =
                     other.reactions.iter().any(|it| it.emoji == *emoji && it.by.contains(by));
-                self.reactions.push(Reaction { emoji: emoji.clone(), by: Vec::new() });
-                if let Some(reaction) = self.reactions.iter_mut().find(|it| it.emoji == *emoji) {
-                    reaction.by.retain(|it| it != by);
-                    reaction.by.extend(is_kept.then(|| by.clone()));
-                }
-                self.reactions.retain(|it| !it.by.is_empty());
+                Reaction::set(&mut self.reactions, by, emoji, is_kept);
             }
         }
         false
@@ -193,7 +193,7 @@ impl Mirror<'_> {
                     Details::default(),
                 );
             }
-            // The other branch may have removed the card, or added one.
+            // The other branch may have removed the card, added one, or closed the poll.
             (Body::Changed { cause: None, marks, files, .. }, Some(said)) => {
                 let details = self.messages.details(room_id, row.target);
                 let mut present = RowMarks::from(details.expect("it is in the same row"));
@@ -201,8 +201,12 @@ impl Mirror<'_> {
                 let fits = card
                     .as_ref()
                     .is_none_or(|card| self.now.has_rules(V0_9) && card.is_linked_in(text));
-                if fits && card.is_some() != present.extras.link_preview.is_some() {
-                    present.extras.link_preview = card;
+                let has_other_card =
+                    fits && card.is_some() != present.extras.link_preview.is_some();
+                if has_other_card || marks.extras.is_closed && !present.extras.is_closed {
+                    present.extras.link_preview =
+                        if has_other_card { card } else { present.extras.link_preview };
+                    present.extras.is_closed |= marks.extras.is_closed;
                     self.mirror_change(said, None, (present, None, &files), Details::default());
                 }
             }
@@ -277,8 +281,15 @@ impl Mirror<'_> {
         let Some(abandoned) = self.sites.abandoned.get_mut(&msg.room_id) else { return };
         let (seq, identity) = (self.now.index, Identity::from(msg));
         let same = abandoned.read.extract_if(.., |(known, _)| *known == identity);
-        for user in same.flat_map(|(_, readers)| readers) {
+        for user in same.flat_map(|(_, readers)| readers).collect::<Vec<_>>() {
             self.marks.mark_read(&user, |item| item.index == seq);
+            let is_only_reply =
+                |(_, marker): &(Index, &ThreadMarker)| marker.unread == 1 && marker.counts(seq);
+            let root = self.marks.thread_markers(&user).find(is_only_reply).map(|(root, _)| root);
+            if let Some(index) = root {
+                let read = ReadThread { index, up_to: seq };
+                self.edit_messages().edit_marks().read_thread(&user, &msg.room_id, read);
+            }
         }
     }
 

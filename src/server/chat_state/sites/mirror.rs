@@ -11,7 +11,7 @@ use super::views::Mirror;
 use crate::domain::Index;
 use crate::domain::mentions::CHANNEL;
 use crate::protocol::content::extras::Extras;
-use crate::protocol::content::{Cause, Edit, InboxItem, TopicChange};
+use crate::protocol::content::{Cause, Edit, InboxItem, Reaction, TopicChange};
 use crate::protocol::{Content, Entry, Message, RecordType, TextKind};
 use crate::server::chat_state::files::Owner;
 use crate::server::chat_state::marks::notes::ALL_ROOMS;
@@ -97,6 +97,7 @@ impl Mirror<'_> {
         let thread = self.edit_messages().join_thread(&msg, seq, ms);
         (details.thread, details.in_room) =
             thread.as_ref().map_or((None, false), |it| (Some(it.root), it.in_room));
+        details.counts_as_reply = thread.as_ref().is_some_and(|thread| thread.counts_as_reply);
         if details.imported {
             self.messages.store_imported(seq, &msg, (ms, self.now.ms), &details);
             self.imports.note_time(seq, ms);
@@ -138,7 +139,7 @@ impl Mirror<'_> {
         for user in users.map(String::from).collect::<Vec<_>>() {
             let item = self.edit_messages().edit_marks().item_of(msg, details.only_in_thread());
             // The room is closed during its first copy, so its rights cannot be checked yet.
-            self.marks.put_into_inbox(&user, &InboxItem { ms, ..item });
+            self.edit_messages().edit_marks().put_into_inbox(&user, &InboxItem { ms, ..item });
         }
     }
 
@@ -149,7 +150,12 @@ impl Mirror<'_> {
         details: Details,
         marks: RowMarks,
     ) -> Details {
-        let RowMarks { edited_ms, mut reactions, pinned, grouped, mut extras } = marks;
+        let RowMarks { edited_ms, mut reactions, reactions_of, pinned, grouped, mut extras } =
+            marks;
+        if let Some(user) = reactions_of {
+            let own = std::mem::replace(&mut reactions, details.reactions.clone());
+            Reaction::replace(&mut reactions, &user, &own);
+        }
         extras.quote = details.extras.quote.clone().or(extras.quote);
         let extras = extras.known_to(self.now.rules.since());
         reactions.retain_mut(|reaction| {

@@ -11,18 +11,20 @@ use crate::domain::{Index, RoomId};
 use crate::protocol::content::timer::Timer;
 use crate::protocol::content::{InboxItem, ReadPosition, Reason};
 pub(crate) use crate::protocol::sites::changes::{Mark, Parcel};
-use crate::server::chat_state::MarkEditor;
 use crate::server::chat_state::marks::Followed;
+use crate::server::chat_state::marks::threads::ThreadMarker;
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
-use crate::server::chat_state::upgrade::RulesVersion::V0_7;
 use crate::server::chat_state::upgrade::RulesVersion::V0_8;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_7, V0_10};
+use crate::server::chat_state::{MarkEditor, Overview};
 use crate::server::planted::ChatFault;
 
 /// The most replies, changes and deletions that are skipped to find the first unread message of a room.
 const SKIPPED_MAX: usize = 200;
 
-impl Parcel {}
+/// The most replies that a parcel lists from the markers of threads. Any further thread keeps only its last reply as unread.
+const REPLIES_MAX: usize = 10_000;
 
 impl Parcel {
     /// Replaces each mark after the first `done` ones, and counts it. So a call after a miss continues.
@@ -51,6 +53,8 @@ pub(crate) struct Packing {
     sought_from: Index,
     /// The account's read markers, by room.
     markers: BTreeMap<RoomId, ReadPosition>,
+    /// The markers of the account's threads whose replies are not among the marks yet, each with its root.
+    unread_threads: Vec<(Index, ThreadMarker)>,
     /// The number of marks that have their stamps.
     packed: usize,
 }
@@ -58,6 +62,15 @@ pub(crate) struct Packing {
 impl Packing {
     /// Returns the rooms of the followed threads, whose rows the next home needs first.
     pub(crate) fn finish(&mut self, stamps: Stamps) -> Read<Vec<Subject>> {
+        while let Some((root, marker)) = self.unread_threads.last() {
+            let room_id = &marker.last.room_id;
+            let replies = stamps.messages.details(room_id, *root)?.replies;
+            let earlier = marker.unread_among(&replies).rev().skip(1);
+            let earlier = earlier.take(REPLIES_MAX.saturating_sub(self.parcel.marks.len()));
+            let items = earlier.map(|index| InboxItem { index, ..marker.last.clone() });
+            self.parcel.marks.extend(items.map(|item| (room_id.clone(), Mark::Inbox(item))));
+            self.unread_threads.pop();
+        }
         while let Some(room_id) = self.rooms.last() {
             let last = stamps.messages.summary(room_id).map_or(0, |room| room.last);
             while let Some((&root, &follows)) =
@@ -90,7 +103,16 @@ impl Mark {
         Ok(match self.clone() {
             Self::Known(at) => Self::Known(up_to(at)?),
             Self::Listed(it, ms) => Self::Listed(
-                Followed { since: up_to(it.since)?, unread_from: optional(it.unread_from)?, ..it },
+                Followed {
+                    since: up_to(it.since)?,
+                    unread_from: optional(it.unread_from)?,
+                    announced_after: if it.announced_after > 0 {
+                        up_to(it.announced_after)?
+                    } else {
+                        0
+                    },
+                    ..it
+                },
                 ms,
             ),
             timer @ Self::Timer(_) => timer,
@@ -167,7 +189,8 @@ impl Router<'_> {
                         .cloned(),
                 );
                 rooms.extend(state.marks.saved(user).map(|it| it.0.into()));
-                rooms.extend(state.marks.inbox(user).iter().map(|it| it.room_id.clone()));
+                rooms
+                    .extend(Overview(state).inbox_items(user).into_iter().map(|item| item.room_id));
                 rooms.retain(|it| partners(it).is_some() || state.rights().is_notified(user, it));
                 rooms.into_iter().collect()
             }
@@ -192,7 +215,9 @@ impl Router<'_> {
             rooms.extend(own);
         }
         let markers = state.marks.read_markers(user);
-        Packing { parcel, choices, rooms, sought_from: 0, markers, packed: 0 }
+        let unread_threads = marks.map_or_default(|marks| marks.thread_markers.clone());
+        let unread_threads = unread_threads.into_iter().collect();
+        Packing { parcel, choices, rooms, sought_from: 0, markers, unread_threads, packed: 0 }
     }
 
     /// The parcel for `subject`, with the indexes of this site, and without its threads.
@@ -217,6 +242,9 @@ impl Router<'_> {
                 Followed { notify: state.rooms.default_notify(&room_id), ..Followed::default() };
             let listed =
                 state.marks.followed(user, &room_id).or(partners(&room_id).map(|_| unlisted));
+            // The parcel has the earlier announcements as items.
+            let announced_after = if state.now.has_rules(V0_10) { state.now.index } else { 0 };
+            let listed = listed.map(|followed| Followed { announced_after, ..followed });
             let listed = listed.map(|it| Mark::Listed(it, state.marks.read_until(user, &room_id)));
             let marks = [Mark::Known(state.now.index)].into_iter().chain(listed);
             parcel.marks.extend(marks.map(|it| (room_id.clone(), it)));
@@ -224,8 +252,11 @@ impl Router<'_> {
         parcel
             .marks
             .extend(state.marks.saved(user).map(|(room_id, at)| (room_id.into(), Mark::Saved(at))));
-        let inbox = state.marks.inbox(user).iter().filter(|it| it.reason != Reason::Invitation);
-        parcel.marks.extend(inbox.map(|it| (it.room_id.clone(), Mark::Inbox(it.clone()))));
+        let inbox = Overview(state)
+            .inbox_items(user)
+            .into_iter()
+            .filter(|it| it.reason != Reason::Invitation);
+        parcel.marks.extend(inbox.map(|it| (it.room_id.clone(), Mark::Inbox(it))));
         parcel.marks.extend(
             state.marks.timers(user).iter().map(|it| (RoomId::default(), Mark::Timer(it.clone()))),
         );
@@ -272,7 +303,7 @@ impl MarkEditor<'_> {
     /// The account `user` has another home now, and has only its list of rooms here.
     pub(super) fn keep_list_only(&mut self, user: &str) {
         let mut own = self.marks.by_user().get(user).map_or_default(|it| (**it).clone());
-        (own.inbox, own.saved, own.threads, own.timers) = Default::default();
+        (own.inbox, own.thread_markers, own.saved, own.threads, own.timers) = Default::default();
         self.marks.replace(user, Some(own.into()));
     }
 }

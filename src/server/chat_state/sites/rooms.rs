@@ -134,7 +134,9 @@ impl Publisher<'_> {
                     .with_content(&serde_json::json!({ "user": user }));
             }
         }
-        causes.retain(|(_, it)| self.people.has_account(&it.sender_id));
+        causes.retain(|(_, it)| {
+            self.people.has_account(&it.sender_id) && !self.rooms.is_deleted(room_id)
+        });
         causes.drain(..causes.len().saturating_sub(CAUSES_MAX));
         let known = self.rights().present_rules(room_id);
         let mut access = self.rooms.access().get(room_id).cloned();
@@ -185,6 +187,13 @@ impl Publisher<'_> {
         // A first copy must not wait for a row of another branch.
         let ends = former.sites.values_mut().chain(&mut former.others);
         ends.filter(|_| self.sites.has_rules(V0_5)).for_each(|it| *it = last.min(*it));
+        if self.rooms.is_deleted(room_id) {
+            let homes = [&directory.own]
+                .into_iter()
+                .chain(directory.next_home(&Class::Room.of(room_id)).map(|(site, _)| site));
+            let sites = homes.map(|site| (site.clone(), 0)).collect();
+            return Audience { sites, is_deleted: true, ..Audience::default() };
+        }
         if self.rights().may_read("", room_id) {
             return Audience { others: former.others.or(Some(last)), ..former };
         }
@@ -207,7 +216,13 @@ impl Publisher<'_> {
             None => self.now.has_rules(V0_7) && self.has_earlier_member(room_id, site),
         };
         let arrivals = sites.keys().filter(is_arrival).cloned().collect();
-        Audience { sites, others: None, titles: titles.cloned().collect(), arrivals }
+        Audience {
+            sites,
+            others: None,
+            titles: titles.cloned().collect(),
+            arrivals,
+            is_deleted: false,
+        }
     }
 
     /// Whether a person of `site` was already a member when the last row of `room_id` was written.
@@ -237,7 +252,15 @@ impl ReplicatedStorage {
         } else if self.sites.has_rules(V0_5) && self.rooms.is_closed(room_id) {
             self.install_rules(room_id);
         }
-        if self.stamps().version(&rules) == 0 && self.sites.directory.holders(&rules).is_some() {
+        if self.sites.directory.audience(room_id).is_some_and(|audience| audience.is_deleted) {
+            if !self.rooms.is_deleted(room_id) {
+                self.remove_room(room_id);
+                self.mirror().drop_room(room_id);
+                self.sites.notify(Notice::Rights(room_id.into()));
+            }
+        } else if self.stamps().version(&rules) == 0
+            && self.sites.directory.holders(&rules).is_some()
+        {
             self.marks
                 .followers_of(room_id)
                 .clone()
@@ -264,7 +287,10 @@ impl ReplicatedStorage {
                 && !sites.unreachable.keys().any(|site| directory.is_held_by(it, site))
         });
         for subject in lost.collect::<Vec<_>>() {
+            let deleted =
+                self.rooms.access().get(&*subject.name).filter(|access| access.is_deleted);
             let access = self.sites.directory.holders(&subject).map(|_| Access::created(false));
+            let access = deleted.cloned().or(access);
             let rules = Rules { access, writers: Some(BTreeSet::new()), ..Rules::default() };
             self.publisher().publish(subject.clone(), Value::Rules(rules.into()));
             self.install_rules(&subject.name);
@@ -313,7 +339,7 @@ impl ReplicatedStorage {
             .sites
             .directory
             .rules(room_id)
-            .filter(|_| !waits && partners(room_id).is_none())
+            .filter(|_| !waits && partners(room_id).is_none() && !self.rooms.is_deleted(room_id))
             .cloned()
         else {
             return;

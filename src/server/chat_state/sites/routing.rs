@@ -337,7 +337,7 @@ impl Router<'_> {
                 self.to_new_person(&name)
             }
             A::Add { name, .. } => self.to_new_person(&name),
-            A::Access { room, .. } => self.to_room(&room),
+            A::Access { room, .. } | A::DeleteRoom { room } => self.to_room(&room),
             // It is older than the sites.
             A::Erase { name } if self.0.stamps().version(&Class::Person.of(&name)) == 0 => {
                 Route::Home(Class::Team.of(""))

@@ -9,12 +9,12 @@ use super::views::Stamps;
 use super::{Sites, Stamp};
 use crate::domain::Index;
 use crate::domain::ids::partners;
-use crate::protocol::content::Cause;
+use crate::protocol::content::{Cause, Reaction};
 pub(crate) use crate::protocol::sites::changes::{Body, Row, RowMarks};
 use crate::protocol::{Change, Message};
 use crate::server::chat_state::messages::details::{Details, Origin};
 use crate::server::chat_state::store::{Item, MessageStore, Read, Seek};
-use crate::server::chat_state::upgrade::RulesVersion::V0_5;
+use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_10};
 
 /// The most rows of a page.
 const PAGE_ROWS: usize = 256;
@@ -23,7 +23,7 @@ const PAGE_BYTES: usize = 256 << 10;
 
 impl From<Details> for RowMarks {
     fn from(Details { edited_ms, reactions, pinned, grouped, extras, .. }: Details) -> Self {
-        Self { edited_ms, reactions, pinned, grouped, extras }
+        Self { edited_ms, reactions, reactions_of: None, pinned, grouped, extras }
     }
 }
 
@@ -173,7 +173,14 @@ impl Stamps<'_> {
             (Item::Change { of, .. }, Some(said)) => {
                 let is_edit = details.cause == Some(Cause::Edit) && said.is_chat();
                 let text = is_edit.then(|| said.post().text().into());
-                let marks: RowMarks = self.messages.details(room_id, of)?.into();
+                let mut marks: RowMarks = self.messages.details(room_id, of)?.into();
+                if let Some(user) = details.cause.as_ref().and_then(Cause::reactor)
+                    && self.now.has_rules(V0_10)
+                    && said.post().poll().is_some()
+                {
+                    marks.reactions = Reaction::of_user(&marks.reactions, user);
+                    marks.reactions_of = Some(user.clone());
+                }
                 let picture = marks.extras.picture().filter(|_| details.cause.is_none());
                 let files = self.files.copies_of(picture, &[]);
                 (

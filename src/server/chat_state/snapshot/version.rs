@@ -3,12 +3,14 @@
 
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::upgrade::RulesVersion::{
-    self, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9,
+    self, V0_2, V0_3, V0_4, V0_5, V0_6, V0_7, V0_8, V0_9, V0_10,
 };
 
 /// The version that is written. Earlier versions are read, too: the first one has accounts without roles and tokens, the
 /// second one has no topics, moderators and notes of users, the third one does not say who is online.
-pub(super) const VERSION: u32 = 12;
+pub(super) const VERSION: u32 = 13;
+/// The version that is written between a `RULES_0_9` and a `RULES_0_10`. Version 0.9 of the program reads it.
+const VERSION_OF_0_9: u32 = 12;
 /// The version that is written between a `RULES_0_8` and a `RULES_0_9`. Version 0.8 of the program reads it.
 const VERSION_OF_0_8: u32 = 11;
 /// The version that is written between a `RULES_0_7` and a `RULES_0_8`. Version 0.7 of the program reads it.
@@ -30,7 +32,8 @@ const VERSION_WITHOUT_BLOCKS: u32 = 4;
 pub(super) fn of(state: &ReplicatedStorage, has_blocks: bool) -> u32 {
     match state.now.rules {
         _ if !has_blocks => VERSION_WITHOUT_BLOCKS,
-        V0_9 => VERSION,
+        V0_10 => VERSION,
+        V0_9 => VERSION_OF_0_9,
         V0_8 => VERSION_OF_0_8,
         V0_7 => VERSION_OF_0_7,
         V0_6 => VERSION_OF_0_6,
@@ -44,7 +47,8 @@ pub(super) fn of(state: &ReplicatedStorage, has_blocks: bool) -> u32 {
 /// The rules that are in force in a snapshot of `version`. Those of 0.3 follow from its blocks.
 pub(super) fn rules_of(version: u32) -> RulesVersion {
     match version {
-        VERSION => V0_9,
+        VERSION => V0_10,
+        VERSION_OF_0_9 => V0_9,
         VERSION_OF_0_8 => V0_8,
         VERSION_OF_0_7 => V0_7,
         VERSION_OF_0_6 => V0_6,

@@ -1,10 +1,10 @@
 //! The trial of an upgrade: since when all servers have run the newest version, while the earlier rules are still in force.
 //!
 //! ```text
-//!   term 5, version 0.9   NOOP `trial-0.9`    the trial begins
-//!   term 6, version 0.9   NOOP `trial-0.9`    it goes on
-//!   term 7, version 0.8                       no such NOOP, so the servers have gone back
-//!   term 8, version 0.9   NOOP `trial-0.9`    another trial begins
+//!   term 5, version 0.10  NOOP `trial-0.10`   the trial begins
+//!   term 6, version 0.10  NOOP `trial-0.10`   it goes on
+//!   term 7, version 0.9                       no such NOOP, so the servers have gone back
+//!   term 8, version 0.10  NOOP `trial-0.10`   another trial begins
 //! ```
 //!
 //! The previous version must read the log, so the leader marks a trial with NOOPs. That version drops the trial from its snapshots.
@@ -15,7 +15,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::NEWEST;
 use crate::domain::Index;
 use crate::domain::timestamp::JUMP_MS;
 use crate::protocol::content::Release;
@@ -26,11 +25,6 @@ use crate::server::chat_state::ReplicatedStorage;
 const TRIAL_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 /// The id of the NOOP that ends a trial, because a server runs an earlier version again.
 pub(crate) const CANCELLED_ID: &str = "trial-cancelled";
-
-/// The id of the NOOP that begins a trial, or continues it in a new term.
-pub(crate) fn mark_id() -> String {
-    format!("trial-{}", NEWEST.oldest_reader())
-}
 
 /// See the module.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -64,9 +58,9 @@ impl Trial {
 }
 
 impl ReplicatedStorage {
-    /// The trial of the [`NEWEST`] version.
+    /// The trial of the [next rules](crate::server::chat_state::Now::next_rules).
     pub(crate) fn trial(&self) -> Option<Trial> {
-        self.trial.filter(|trial| trial.release == NEWEST.since())
+        self.trial.filter(|trial| trial.release == self.now.next_rules().since())
     }
 
     /// The last index of the term that has last marked the trial.
@@ -86,10 +80,11 @@ impl ReplicatedStorage {
         let latest_ms = self.jumps.latest_ms(self.now.ms).saturating_sub(JUMP_MS);
         let known = self.trial().and_then(|trial| trial.in_term(term));
         let since_ms = known.map_or(latest_ms, |trial| trial.since_ms.min(latest_ms));
+        let next = self.now.next_rules();
         self.trial = match noop_id {
             Some(CANCELLED_ID) => None,
-            Some(id) if id == mark_id() && !self.now.has_rules(NEWEST) => {
-                Some(Trial { release: NEWEST.since(), since_ms, term, is_marked: true })
+            Some(id) if id == next.trial_id() && !self.now.has_rules(next) => {
+                Some(Trial { release: next.since(), since_ms, term, is_marked: true })
             }
             _ => known.map(|trial| Trial { since_ms, ..trial }),
         };

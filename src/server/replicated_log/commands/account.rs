@@ -11,7 +11,7 @@
 //! a client whose account has that role. Whether an admin may make a change is decided when the entry is applied, so a
 //! change that was committed before counts.
 
-use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN};
+use super::{Answer, Committed, Effect, Handler, LogEngine, PLAIN, must_have_rules, room};
 use crate::domain::Secret;
 use crate::domain::ids::LOBBY;
 use crate::domain::ids::Name;
@@ -27,14 +27,15 @@ use crate::protocol::{
 use crate::server::chat_state::accounts::AccountEntry;
 use crate::server::chat_state::accounts::factor::FactorProof;
 use crate::server::chat_state::accounts::ways_in::WayIn;
+use crate::server::chat_state::upgrade::RulesVersion::V0_10;
 use crate::server::chat_state::{Account, Denial, ReplicatedStorage};
 use crate::server::core::limits::{REQUEST_WORK, TELL_WORK};
 use crate::server::core::status::first_page;
 use crate::server::core::{Core, Handled, Incoming};
 use crate::server::replicated_log::login::password::is_verifier;
 use crate::server::replicated_log::login::proof::must_prove;
-use crate::server::replicated_log::notices;
 use crate::server::replicated_log::queries::names;
+use crate::server::replicated_log::{keep_while_used, notices};
 use crate::server::settings::ClientLimits;
 use crate::server::step::Step;
 
@@ -96,6 +97,7 @@ pub(super) fn request(
     if let AccountContent::Access { room, .. } = &asked {
         names::must_be_no_title(engine, core, request, room)?;
     }
+    check_deletion(engine, core, request, &asked)?;
     // Last, so that nobody types a password for a change that is refused anyway.
     if let Some((way, owner)) = way_opened_by(&asked) {
         must_prove(engine, core, request, way, owner)?;
@@ -112,6 +114,34 @@ pub(super) fn request(
     engine.submit_change(core, Incoming { session, ..request }, session, entry)
 }
 
+/// Refuses the deletion of a room, or the erasure of an earlier account, that the servers cannot carry out.
+fn check_deletion(
+    engine: &LogEngine,
+    core: &Core,
+    request: Incoming,
+    asked: &AccountContent,
+) -> Handled {
+    match asked {
+        AccountContent::DeleteRoom { room } => {
+            must_have_rules(V0_10, "deleting a room", &engine.storage)?;
+            engine.storage.check_deleting(room).map_err(|denial| denial.of(request.msg))?;
+            if !names::exists(engine, core, room) {
+                return Err(Refusal::invalid(text!("there is no room {room}", room)));
+            }
+        }
+        AccountContent::EraseFormer { .. } => {
+            must_have_rules(V0_10, "erasing an earlier owner of a name", &engine.storage)?;
+            if !engine.storage.sites.is_empty() {
+                return Err(Refusal::no_change(
+                    "sites know an account only by its name, so they cannot erase only an earlier owner",
+                ));
+            }
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
 /// The way in that `change` opens, and the account to which that leads. There is no default, so a new change needs a row.
 fn way_opened_by(change: &AccountContent) -> Option<(WayIn, &Name)> {
     use AccountContent as A;
@@ -122,6 +152,8 @@ fn way_opened_by(change: &AccountContent) -> Option<(WayIn, &Name)> {
         A::Disable { name, disabled } => (!disabled).then_some((WayIn::Privilege, name)),
         A::Remove { .. }
         | A::Erase { .. }
+        | A::EraseFormer { .. }
+        | A::DeleteRoom { .. }
         | A::Revoke { .. }
         | A::Access { .. }
         | A::List { .. }
@@ -168,6 +200,13 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
         ) {
             engine.end_invalid_sessions(core, done.step);
             notices::ask_again_for_people(core, done.step);
+        }
+        room::tell_readers(engine, core, done);
+        if let Change::Account(AccountEntry {
+            change: AccountContent::DeleteRoom { room }, ..
+        }) = done.entry.change()
+        {
+            keep_while_used(&engine.storage, core, room);
         }
     }
 }

@@ -6,7 +6,7 @@ use crate::domain::ids::{partner, partners};
 use crate::domain::keyed_id::KeyedId;
 use crate::domain::sentence::text;
 use crate::protocol::stamped_chat::push_entry;
-use crate::protocol::{Cause, Change, Chat, Message, Post, RecordType, Refusal};
+use crate::protocol::{Cause, Change, Chat, Message, Post, RecordType, Refusal, TextKind};
 use crate::server::chat_state::messages::revisions::REPLIES_MAX;
 use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
 use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
@@ -121,7 +121,11 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     if done.applied != Effect::Stored {
         return;
     }
-    if entry.post().has_tags() || !engine.storage.sites.is_empty() {
+    // The servers' own messages are actions with details.
+    if entry.post().has_tags()
+        || entry.post().kind() == TextKind::Action
+        || !engine.storage.sites.is_empty()
+    {
         // The blocks of a reply and its root were just made, and are in memory.
         let updates =
             engine.storage.messages.updates_before(&entry.room_id, engine.storage.applied());

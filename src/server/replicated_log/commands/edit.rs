@@ -1,13 +1,14 @@
 //! EDIT: the sender of a message replaces its text. Whether it is the sender is decided when the entry is applied.
 
 use super::mentions::{as_meant, with_fixed_mentions};
-use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN};
+use super::{Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, must_have_rules};
 use crate::domain::Index;
 use crate::domain::sentence::text;
 use crate::protocol::checks::check_id;
 use crate::protocol::content::controls::Revision;
 use crate::protocol::{Change, Message, Recorded, Refusal};
 use crate::server::chat_state::messages::revisions::target_of;
+use crate::server::chat_state::upgrade::RulesVersion::V0_10;
 use crate::server::core::Incoming;
 use crate::server::core::limits::REWRITE_WORK;
 use crate::server::replicated_log::services::link_previews;
@@ -33,7 +34,11 @@ pub(super) fn request(
         edit.link_preview =
             Some(usable.ok_or_else(|| link_previews::TURNED_OFF.of(request.msg))?.into());
     }
+    if edit.close_poll {
+        must_have_rules(V0_10, "closing a poll", &engine.storage)?;
+    }
     if !edit.remove_preview
+        && !edit.close_poll
         && edit.link_preview.is_none()
         && is_own_poll(engine, request, edit.index)
     {

@@ -1,5 +1,5 @@
 //! `FINISH_UPGRADE`: an operator or an admin ends the [trial](crate::server::replicated_log::upkeep::trial) of an upgrade.
-//! The entry is that of the newest rules, such as `RULES_0_9`.
+//! The entry is that of the next rules, such as `RULES_0_10`.
 
 use super::{Core, Effect, Handled, Handler, Incoming, LogEngine, PLAIN};
 use crate::protocol::checks::check_id;
@@ -39,10 +39,11 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Incoming
         request.reply(core, Event::FinishUpgrade);
         return Ok(());
     }
+    let rules = engine.storage.now.next_rules();
     if let Some(obstacle) = engine.upgrade_obstacle() {
-        let text = obstacle.text();
+        let text = obstacle.text(rules);
         let error = Refusal::no_change(text.to_string());
         return Err(error.because(Cause::NeedsUpgrade).saying(text));
     }
-    engine.submit_change(core, request, author, finishing_entry(user))
+    engine.submit_change(core, request, author, finishing_entry(rules, user))
 }

@@ -52,6 +52,10 @@ pub(super) fn read_thread(
     read: ReadThread,
 ) -> Handled {
     must_name_own_room(&engine.storage, request)?;
+    if engine.storage.is_within_unread(request.user, read) {
+        let root = engine.storage.messages.must_have_target(&request.msg.room_id, read.index);
+        root.map_err(|_| engine.blocks.wait(request))?;
+    }
     let entry = request.entry(&read);
     engine.submit_note(core, request, entry.in_room(&request.msg.room_id), 1)
 }

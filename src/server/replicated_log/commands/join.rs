@@ -14,7 +14,7 @@ use crate::domain::Index;
 use crate::protocol::content::{Entrance, JoinRoom, Joined, Position, RULE_BYTES_MAX};
 use crate::protocol::{Event, Message, Refusal, Wait};
 use crate::server::chat_state::Denial;
-use crate::server::chat_state::store::{MessageStore, Seek};
+use crate::server::chat_state::store::{MessageStore, Read, Seek};
 use crate::server::core::clients::HISTORY_DEFAULT;
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Incoming, not_ready};
@@ -73,11 +73,10 @@ impl LogEngine {
         let after = after.map(|after| self.storage.stamps().in_present_copy(room_id, after));
         let after = after.transpose().map_err(|_| self.blocks.wait(request))?;
         let limit = join.history.unwrap_or(HISTORY_DEFAULT) as usize;
-        let (history, last) =
-            (self.storage.messages.history(), Seek::Last { count: limit, before: Index::MAX });
-        let first = history.seek(room_id, after.map_or(last, |after| Seek::Entry { after }));
         let before =
-            first.map_err(|_| self.blocks.wait(request))?.map_or(applied, |first| first.seq() - 1);
+            self.start_of_replay(room_id, join, after).map_err(|_| self.blocks.wait(request))?;
+        let (left_out, before) = (before.is_none(), before.unwrap_or(applied));
+        let history = self.storage.messages.history();
         let replay = OrderedReplay::new(before, after.unwrap_or(0), applied);
         let (past, looked_at) =
             replay.count(history, room_id).map_err(|_| self.blocks.wait(request))?;
@@ -87,10 +86,11 @@ impl LogEngine {
         self.feeds.begin(session, room_id, replay);
         let marker = self.storage.marks.read_marker(user, room_id);
         let joined = Joined {
+            left_out,
             read_up_to: marker.and_then(|marker| marker.up_to),
             topic: self.storage.rules(room_id).and_then(|rules| rules.topic.clone()),
             read_until: marker.map(|marker| marker.until),
-            starts: starts.filter(|_| after.is_some() || past < limit),
+            starts: starts.filter(|_| after.is_some() || past < limit && !left_out),
             history: u32::try_from(past).unwrap_or(u32::MAX),
             members: u32::try_from(core.presence.count_in(room_id)).unwrap_or(u32::MAX),
             gap: gap.map(Position::Sequence),
@@ -103,6 +103,26 @@ impl LogEngine {
             core.charge_notices(conn, room_id, step);
         }
         Ok(())
+    }
+
+    /// The index after which the replay for `join` begins. `None` if it is left out, because it has many replies.
+    fn start_of_replay(
+        &self,
+        room_id: &str,
+        join: &JoinRoom,
+        after: Option<Index>,
+    ) -> Read<Option<Index>> {
+        let (history, count) =
+            (self.storage.messages.history(), join.history.unwrap_or(HISTORY_DEFAULT));
+        let last = Seek::Last { count: count as usize, before: Index::MAX };
+        let first = history.seek(room_id, after.map_or(last, |after| Seek::Entry { after }))?;
+        let before = first.map_or(self.storage.applied(), |first| first.seq() - 1);
+        if !join.unless_replies || after.is_some() {
+            return Ok(Some(before));
+        }
+        // Imported messages count as replies here, which only costs the client another request.
+        let rest = history.following(room_id, before)?;
+        Ok((rest.messages - rest.unread <= u64::from(count) / 4).then_some(before))
     }
 
     /// Makes `request` wait until all servers know that its session is in the room. Then this server has also applied

@@ -185,7 +185,7 @@ pub(super) fn handler_of(entry: &Message) -> &'static Handler {
         T::Certificate => &certificates::HANDLER,
         T::Settings => &settings::HANDLER,
         T::Import => &import::HANDLER,
-        T::Rules0_9 => &finish_upgrade::HANDLER,
+        T::Rules0_9 | T::Rules0_10 => &finish_upgrade::HANDLER,
         T::Upload => &files::UPLOAD,
         T::FileSynced => &files::SYNCED,
         T::Create => &create::HANDLER,
@@ -282,7 +282,6 @@ impl LogEngine {
 }
 
 /// Refuses a request unless the rules of `version` are in force. The noun phrase `feature` begins the refusal.
-#[expect(dead_code, reason = "each feature of the next rules calls it")]
 pub(super) fn must_have_rules(
     version: RulesVersion,
     feature: &str,

@@ -172,7 +172,7 @@ pub(crate) fn open_invitation(
     let (text, advice) = if core.settings.passwords == Passwords::No {
         (Sentence::fixed(NO_PASSWORDS), "")
     } else if !storage.people.is_for_newcomers(user) || core.presence.is_online(user) {
-        (text!("this name is taken; choose another one"), "")
+        (storage.people.name_is_taken(&Name::of_old(user)), "")
     } else if storage.count_accounts() >= core.config.limits.accounts_max {
         (text!("another account would exceed the limit of this chat"), " (--accounts-max)")
     } else {

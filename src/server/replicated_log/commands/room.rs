@@ -1,13 +1,16 @@
 //! ROOM: an account makes a room, changes it, or leaves it. Whether it may is decided when the entry is applied.
 
 use super::person::one_line;
-use super::{Committed, Core, Handled, Handler, LogEngine, PLAIN, invite, must_have_account};
+use super::{
+    Committed, Core, Effect, Handled, Handler, LogEngine, PLAIN, handler_of, invite,
+    must_have_account,
+};
 use crate::domain::RoomId;
 use crate::domain::input::name::readable;
 use crate::domain::sentence::text;
 use crate::protocol::checks::{check_id, check_name};
 use crate::protocol::content::membership::RoomChange;
-use crate::protocol::{Cause, Refusal};
+use crate::protocol::{Cause, Entry, Refusal};
 use crate::server::chat_state::Denial;
 use crate::server::core::Incoming;
 use crate::server::replicated_log::keep_while_used;
@@ -97,5 +100,18 @@ fn free_name(title: &str, exists: impl Fn(&str) -> bool) -> RoomId {
 
 fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     invite::tell(engine, core, done);
+    tell_readers(engine, core, done);
     keep_while_used(&engine.storage, core, &done.entry.room_id);
+}
+
+/// Sends the members the message, if any, with which the applied entry has said that their room is public or private now.
+pub(super) fn tell_readers(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
+    let index = engine.storage.applied();
+    if let Some(room_id) = done.entry.change().room_with_new_access(done.entry)
+        // It was just stored, and is in memory.
+        && let Ok(Some(said)) = engine.storage.messages.message(room_id, index)
+    {
+        let said = Entry::from(said);
+        (handler_of(&said).tell)(engine, core, &mut done.as_if(&said, Effect::Stored));
+    }
 }

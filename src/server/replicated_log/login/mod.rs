@@ -40,10 +40,10 @@ use crate::network::fairness::source_of;
 use crate::protocol::content::{ClientJoin, LoginStatus, Position, Profile};
 use crate::protocol::peer::contents::Passage;
 use crate::protocol::{Refusal, Wait};
+use crate::server::chat_state::sessions::SESSIONS_MAX;
 use crate::server::chat_state::{Account, Denial, ReplicatedStorage};
 use crate::server::core::connections::{HASH_WAIT_MAX, WAIT_MAX};
 use crate::server::core::limits::Writer;
-use crate::server::core::presence::SESSIONS_MAX;
 use crate::server::core::{Core, Handled, Incoming, not_ready};
 use crate::server::replicated_log::commands::organisation::open_invitation;
 use crate::server::step::Step;
@@ -422,7 +422,7 @@ fn check_guest(
     join: &ClientJoin,
 ) -> Handled {
     let Incoming { session, user, step, .. } = request;
-    if storage.is_erasing(user) && core.takes_guests() {
+    if storage.is_erasing(user) && storage.account(user).is_none() && core.takes_guests() {
         return Err(not_ready("this name is not free yet"));
     }
     let known = storage.session(session);

@@ -14,9 +14,9 @@ use crate::protocol::content::{
 };
 use crate::protocol::stamped_chat::as_shown;
 use crate::server::chat_state::Overview;
+use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::rooms::members::Rank;
 use crate::server::chat_state::store::Read;
-use crate::server::chat_state::{Denial, ReplicatedStorage};
 use crate::server::core::status::first_page;
 use crate::server::engine::{Engine, Reader};
 use crate::server::planted::ChatFault;
@@ -39,7 +39,8 @@ pub(crate) fn rooms(
     let Incoming { conn, session, user, msg, step } = request;
     must_have_account(&engine.storage, request)?;
     let (storage, after) = (&engine.storage, asked.after.unwrap_or_default());
-    let unread: Vec<&InboxItem> = engine.inbox(core, request).filter(|it| !it.is_read).collect();
+    let mut unread = Overview(storage).unread_items(user, 0);
+    unread.retain(|item| engine.may_see_item(core, request, item));
     let names: BTreeSet<&RoomId> = if msg.room_id.is_empty() {
         Overview(storage)
             .listed_rooms(session)
@@ -50,7 +51,7 @@ pub(crate) fn rooms(
     {
         [&msg.room_id].into()
     } else {
-        return Err(Denial::NO_READER.of(msg));
+        return Err(storage.rooms.why_closed(&msg.room_id).of(msg));
     };
     let (names, has_more) =
         first_page(names.into_iter().filter(|it| it.as_str() > after.as_str()), PAGE_ROOMS);
@@ -85,8 +86,12 @@ pub(crate) fn inbox(
 ) -> Handled {
     must_have_account(&engine.storage, request)?;
 
-    let items =
-        engine.inbox(core, request).rev().filter(|it| asked.before.is_none_or(|at| it.index < at));
+    let rows = Overview(&engine.storage).inbox_rows(request.user);
+    let items = rows.iter().filter(|item| {
+        asked.before.is_none_or(|before| item.index < before)
+            && (!asked.unread_mentions || !item.is_read && item.reason != Reason::Reply)
+            && engine.may_see_item(core, request, item)
+    });
     let (items, has_more) = first_page(items, PAGE_ITEMS);
     let sent = fill(&engine.storage, &items, has_more).and_then(|page| {
         let all: Vec<_> =
@@ -103,18 +108,14 @@ pub(crate) fn inbox(
 }
 
 impl LogEngine {
-    /// The items of the sender of `request` that it may read now, the oldest first.
-    fn inbox<'a>(
-        &'a self,
-        core: &'a Core,
-        request: Incoming<'a>,
-    ) -> impl DoubleEndedIterator<Item = &'a InboxItem> {
-        self.storage.marks.inbox(request.user).iter().filter(move |item| match item.reason {
+    /// Whether the sender of `request` may read `item` of its inbox now.
+    fn may_see_item(&self, core: &Core, request: Incoming, item: &InboxItem) -> bool {
+        match item.reason {
             _ if ChatFault::OpenInbox.is_planted() => true,
             Reason::Invitation => self.storage.may_read(request.session, &item.room_id),
             _ if !self.storage.rights().is_notified(request.user, &item.room_id) => false,
             _ => item.index > self.readable_after(core, request.session, &item.room_id),
-        })
+        }
     }
 }
 
@@ -127,6 +128,11 @@ fn fill(storage: &ReplicatedStorage, items: &[&InboxItem], has_more: bool) -> Re
             let message = found.map(|said| Box::new(as_shown(&said)));
             bytes += message.as_ref().map_or(0, |said| said.content.text().len());
             page.items.push(InboxItem {
+                by: message
+                    .as_ref()
+                    .filter(|_| item.by.is_empty())
+                    .map_or(&item.by, |said| &said.sender_id)
+                    .clone(),
                 message,
                 added_ms: None,
                 added_index: None,

@@ -102,6 +102,9 @@ impl Feeds {
             let rooms = rooms_to_replay(storage, &session, &room_id, replay.read);
             let has_updates = notices::accepts(core, conn, OptIn::Update);
             replay.has_all_changes = core.is_receiver(conn, |receiver| receiver.wants_all_changes);
+            if core.is_receiver(conn, |receiver| receiver.wants_short_updates) {
+                replay.described.get_or_insert_default();
+            }
             let mut rest = Entries::new(storage, rooms, &replay, has_updates);
             // Each step looks at all conversations again, even if the client reads a single message at a time.
             let looked_at = rest.rooms().saturating_sub(FEW_ROOMS) as u64;

@@ -11,8 +11,8 @@ use crate::domain::Index;
 use crate::protocol::Event;
 use crate::protocol::content::HistoryPage;
 use crate::protocol::stamped_chat::as_shown;
-use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::Read;
+use crate::server::chat_state::{Overview, ReplicatedStorage};
 use crate::server::replicated_log::commands::must_have_account;
 use crate::server::replicated_log::notices::{places_of, send_messages};
 
@@ -40,7 +40,7 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Incoming
 /// The roots after the index `after`, that of the latest reply first.
 fn roots(storage: &ReplicatedStorage, user: &str, room: &str, after: Index) -> Read<HistoryPage> {
     let choice = |root| storage.marks.choice_of_thread(user, root);
-    let told = storage.marks.inbox(user).iter().filter(|item| item.room_id == room);
+    let told = Overview(storage).inbox_rows(user).into_iter().filter(|item| item.room_id == room);
     let mut found: Vec<_> = told.filter_map(|item| Some((item.index, item.thread?))).collect();
     storage.messages.visit_end(room, BLOCKS, |row, details| {
         let root = details.thread.unwrap_or(row.seq);

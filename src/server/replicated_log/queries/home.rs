@@ -11,6 +11,7 @@ use crate::protocol::stamped_chat::as_shown;
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::ReplicatedStorage;
 use crate::server::chat_state::store::Read;
+use crate::server::chat_state::upgrade::RulesVersion::V0_10;
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
 use crate::server::replicated_log::login::validity::token_time_ms;
@@ -32,6 +33,7 @@ pub(crate) fn request(
     home.team_language = storage.people.team_language().into();
     home.logo = storage.files.logo_path();
     (home.has_quotations, home.has_rules_0_9) = (true, true);
+    home.has_rules_0_10 = storage.now.has_rules(V0_10);
     if emoji {
         home.emoji = storage
             .files
@@ -51,6 +53,7 @@ pub(crate) fn request(
         home.language = Some(account.language.clone());
         home.browser_language = Some(account.browser_language.clone());
         home.groups = storage.rights().known_groups(user);
+        home.has_guests = core.takes_guests();
         home.meeting = storage.people.meeting().into();
         let offers_previews = engine.services.link_previews.is_served();
         home.link_previews = offers_previews.then(|| storage.people.has_link_previews());
@@ -91,7 +94,7 @@ pub(crate) fn marked(
     engine: &mut LogEngine,
     core: &mut Core,
     request: Incoming,
-    InboxRequest { before }: InboxRequest,
+    InboxRequest { before, .. }: InboxRequest,
 ) -> Handled {
     let Incoming { conn, session, user, msg, step } = request;
     let storage = &engine.storage;

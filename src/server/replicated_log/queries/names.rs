@@ -15,6 +15,8 @@ use crate::protocol::content::resolve::{
 };
 use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::Denial;
+use crate::server::chat_state::upgrade::RulesVersion::V0_10;
+use crate::server::replicated_log::commands::must_have_rules;
 use crate::server::replicated_log::is_used;
 
 /// The most names of a request.
@@ -42,6 +44,9 @@ pub(crate) fn request(
         ResolveRequest::MessagesOf { messages_of: user } => {
             return count_messages(engine, core, request, &user);
         }
+        ResolveRequest::ContentsOf { contents_of: room_id } => {
+            return count_contents(engine, core, request, &room_id);
+        }
         ResolveRequest::Names(asked) => asked,
     };
     if names.len() > NAMES_MAX {
@@ -58,6 +63,7 @@ pub(crate) fn request(
         && (session.is_empty() || people.must_be(Role::Admin, session).is_ok())
     {
         only.was_removed = only.ids.is_empty() && people.is_retired(name);
+        only.has_namesake = people.has_namesake(name);
         let taken = name.parse::<Name>().ok().filter(|name| people.knows_account(name));
         only.free_name = taken.map(|name| people.free_name(&name));
     }
@@ -81,6 +87,28 @@ fn count_messages(engine: &LogEngine, core: &mut Core, request: Incoming, user: 
         core,
         Event::Resolved(Resolved { found: vec![Meaning { messages, ..Meaning::default() }] }),
     );
+    Ok(())
+}
+
+/// Answers an admin or an operator with what the deletion of `room_id` would remove, or with why it would be refused.
+fn count_contents(
+    engine: &mut LogEngine,
+    core: &mut Core,
+    request: Incoming,
+    room_id: &str,
+) -> Handled {
+    let Incoming { conn, session, msg, step, .. } = request;
+    if !session.is_empty() {
+        engine.storage.people.must_be(Role::Admin, session).map_err(|denial| denial.of(msg))?;
+    }
+    engine.must_be_current(&conn.to_string(), msg)?;
+    let storage = &engine.storage;
+    must_have_rules(V0_10, "deleting a room", storage)?;
+    storage.check_deleting(room_id).map_err(|denial| denial.of(msg))?;
+    let found =
+        vec![Meaning { contents: Some(storage.contents_of(room_id)), ..Meaning::default() }];
+    core.charge_told(conn, storage.count_accounts() / TITLES_PER_ITEM, step);
+    request.reply(core, Event::Resolved(Resolved { found }));
     Ok(())
 }
 

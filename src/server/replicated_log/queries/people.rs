@@ -127,6 +127,7 @@ fn page_of<'a>(
         restricted: account.is_restricted && (is_told || name == request.user),
         disabled: is_told && account.is_disabled,
         bot: storage.is_bot(account),
+        since: storage.people.has_namesake(name).then_some(account.since),
         online: is_told && core.presence.is_connected(name),
     });
     let (people, has_more) = first_page(people, most);

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use crate::domain::{Index, RoomId};
+use crate::protocol::content::Cause;
 use crate::protocol::stamped_chat::{deleted, replayed};
 use crate::protocol::{Frame, Message};
 use crate::server::chat_state::ReplicatedStorage;
@@ -31,6 +32,8 @@ pub(crate) struct OrderedReplay {
     pub(super) is_long: bool,
     /// Whether the session is also told of the changes that the messages of this replay already show.
     pub(super) has_all_changes: bool,
+    /// If the session wants the details of each message once: the last applied index when it was sent those.
+    pub(super) described: Option<BTreeMap<Index, Index>>,
 }
 
 /// The entries that a replay still has to read: of a room, or of all conversations of a user.
@@ -119,7 +122,12 @@ impl<'a> Entries<'a> {
     }
 
     /// What the session of `replay` is sent for `entry` of `room_id`.
-    fn frame_of(&mut self, room_id: &str, entry: Item, replay: &OrderedReplay) -> Read<Vec<Frame>> {
+    fn frame_of(
+        &mut self,
+        room_id: &str,
+        entry: Item,
+        replay: &mut OrderedReplay,
+    ) -> Read<Vec<Frame>> {
         let (storage, about) = (self.storage, entry.about());
         if !replay.tells(entry)
             && self.has_updates
@@ -137,22 +145,30 @@ impl<'a> Entries<'a> {
         if !replay.tells(entry) || !self.has_updates && matches!(entry, Item::Change { .. }) {
             return Ok(Vec::new());
         }
+        if let Item::Change { seq, of } = entry
+            && replay.has_described(of, seq)
+            // The details lack the text of an edit.
+            && storage.messages.details(room_id, seq)?.cause.is_some_and(|cause| cause != Cause::Edit)
+        {
+            return Ok(Vec::new());
+        }
         if about != entry.seq() {
             // The changed message is far from the ones around this entry.
             self.unpacked_bytes = DELETION_BYTES;
         }
         if let Item::Change { seq, of } = entry {
-            return Ok(storage
-                .messages
-                .update_by(room_id, of, seq)?
-                .iter()
-                .map(Message::to_frame)
-                .collect());
+            let update = storage.messages.update_by(room_id, of, seq)?;
+            replay.note_described(Some(of), storage.applied());
+            return Ok(update.iter().map(Message::to_frame).collect());
         }
-        let updates = if self.has_updates {
-            storage.messages.updates_before(room_id, about)?
-        } else {
-            Vec::new()
+        let details = replay.described.is_some().then(|| storage.messages.details(room_id, about));
+        let root = details.transpose()?.and_then(|details| details.thread);
+        let updates = match root {
+            _ if !self.has_updates => Vec::new(),
+            Some(root) if replay.has_described(root, entry.seq()) => {
+                Vec::from_iter(storage.messages.update_of(room_id, about)?)
+            }
+            _ => storage.messages.updates_before(room_id, about)?,
         };
         let own = storage.messages.message(room_id, about)?.map(|it| {
             if entry.is_message() {
@@ -161,6 +177,7 @@ impl<'a> Entries<'a> {
                 deleted(&it, Some(entry.seq())).to_frame()
             }
         });
+        replay.note_described(root, storage.applied());
         Ok(updates.iter().map(Message::to_frame).chain(own).collect())
     }
 }
@@ -176,6 +193,18 @@ impl OrderedReplay {
             waits_since: None,
             is_long: false,
             has_all_changes: false,
+            described: None,
+        }
+    }
+
+    /// Whether the session has got details of the message at `index` that include the entry at `seq`.
+    fn has_described(&self, index: Index, seq: Index) -> bool {
+        self.described.as_ref().is_some_and(|described| described.get(&index) >= Some(&seq))
+    }
+
+    fn note_described(&mut self, index: Option<Index>, applied: Index) {
+        if let Some((described, index)) = self.described.as_mut().zip(index) {
+            described.insert(index, applied);
         }
     }
 

@@ -52,9 +52,13 @@ fn read_thread(
 ) -> Read<Option<(Index, HistoryPage)>> {
     let history = storage.messages.history();
     let root = history.details(room_id, asked.index)?.thread.unwrap_or(asked.index);
-    let all = iter::once(root).chain(history.details(room_id, root)?.replies);
-    let rest: Vec<Index> = all.filter(|seq| Some(*seq) > asked.after).collect();
-    let (mut page, mut bytes) = (HistoryPage::default(), 0);
+    let all: Vec<Index> = iter::once(root).chain(history.details(room_id, root)?.replies).collect();
+    let after = asked.after.unwrap_or(asked.lead.map_or(0, |_| Index::MAX));
+    let start =
+        all.partition_point(|seq| *seq <= after).saturating_sub(asked.lead.unwrap_or(0) as usize);
+    let rest = &all[start..];
+    let earlier = rest.first().copied().filter(|_| start > 0 && asked.lead.is_some());
+    let (mut page, mut bytes) = (HistoryPage { earlier, ..HistoryPage::default() }, 0);
     // One block after the other, because the cache cannot hold many long messages.
     for seq in rest.iter().take(PAGE_MESSAGES) {
         let found = storage.messages.message(room_id, *seq)?;

@@ -40,13 +40,9 @@ const OF_SOURCE_MAX: usize = 8;
 /// How long a request waits for the provider and the log together.
 const WAIT_MAX: Duration = Duration::from_secs(30);
 
-/// The reason with which a person is asked for a name.
-type NameNeeded = &'static str;
-const NO_NAME: NameNeeded =
-    sentence!("the provider has no user name for you (claim preferred_username)");
-const FORMER_NAME: NameNeeded = sentence!("a former account had your name");
-const TAKEN_NAME: NameNeeded = sentence!("this name is taken");
-const WRONG_NAME: NameNeeded =
+// Reasons with which a person is asked for a name.
+const NO_NAME: &str = sentence!("the provider has no user name for you (claim preferred_username)");
+const WRONG_NAME: &str =
     sentence!("a name has 1 to 32 of the characters a-z 0-9 - _ and begins with a letter");
 
 /// A request for a thread, with its number.
@@ -261,7 +257,7 @@ fn admit(
             let error = Refusal::not_allowed(reason);
             if matches!(asked, SignOn::Finish { .. }) {
                 choosing.begin(token, identity, step.now);
-                return Err(Refusal::new(Code::NameNeeded, Sentence::fixed(needed)));
+                return Err(Refusal::new(Code::NameNeeded, needed));
             }
             Err(error)
         }
@@ -276,7 +272,7 @@ fn name_for(
     core: &Core,
     asked: &SignOn,
     identity: &Identity,
-) -> Result<Name, NameNeeded> {
+) -> Result<Name, Sentence> {
     let (people, given) = (&storage.people, &identity.name);
     if let Some(own) = people.name_of_subject(&identity.subject) {
         return Ok(Name::of_old(own));
@@ -290,11 +286,19 @@ fn name_for(
         SignOn::Finish { link: Some((name, _)), .. } => Ok(name.clone()),
         _ if is_usable => Ok(given.clone()),
         SignOn::Finish { name: Some(typed), .. } | SignOn::Jwt { name: Some(typed), .. } => {
-            let name: Name = typed.trim().trim_start_matches('@').parse().or(Err(WRONG_NAME))?;
+            let name: Name = typed
+                .trim()
+                .trim_start_matches('@')
+                .parse()
+                .map_err(|_| Sentence::fixed(WRONG_NAME))?;
             let is_free = people.is_for_newcomers(&name) && !core.presence.is_online(&name);
-            is_free.then_some(name).ok_or(TAKEN_NAME)
+            if is_free { Ok(name) } else { Err(people.name_is_taken(&name)) }
         }
-        _ => Err(if identity.is_nameless { NO_NAME } else { FORMER_NAME }),
+        _ if identity.is_nameless => Err(Sentence::fixed(NO_NAME)),
+        _ => Err(text!(
+            "a former account had your name, and {free} is free",
+            free = people.free_name(given)
+        )),
     }
 }
 

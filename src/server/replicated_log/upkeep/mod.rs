@@ -163,6 +163,7 @@ impl LogEngine {
             // Hints can wait until a crowd has logged in.
             if !core.agenda.holds_absence(step.now) {
                 self.listeners.watching.tell_changes(&self.storage, core, step);
+                self.listeners.tell_changed_counts(core, step);
                 let servers = core.server_statuses(step);
                 let oldest = ServerInfo::oldest_version(core.servers.values());
                 self.listeners.tell_changed_servers(core, servers, oldest, step);

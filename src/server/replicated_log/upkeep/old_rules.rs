@@ -39,7 +39,9 @@ impl LogEngine {
         let is_copied = |end| Some(end) <= copied_until;
         let of_first_site = sites::describe(self).as_ref().and_then(of_first_site);
         self.storage.trial().is_some() && !self.storage.trial_marked_until().is_some_and(is_copied)
-            || of_first_site.is_some_and(|first| first.until_ms.is_some())
+            || of_first_site.is_some_and(|first| {
+                first.until_ms.is_some() && first.rules < OLDEST_SERVED.since()
+            })
     }
 
     /// Leader: appends the served rules when that is due.

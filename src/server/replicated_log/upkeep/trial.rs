@@ -16,8 +16,8 @@ use crate::protocol::content::upgrade::{SiteUpgrade, UpgradeStatus};
 use crate::protocol::{Message, RecordType};
 use crate::server::chat_state::Overview;
 use crate::server::chat_state::jumps::LONG_WAIT_MS;
-use crate::server::chat_state::upgrade::trial::{CANCELLED_ID, Trial, mark_id};
-use crate::server::chat_state::upgrade::{HELD_BACK, NEWEST, TRIAL_OVER_ID};
+use crate::server::chat_state::upgrade::trial::{CANCELLED_ID, Trial};
+use crate::server::chat_state::upgrade::{HELD_BACK, NEWEST, RulesVersion, TRIAL_OVER_ID};
 use crate::server::core::Core;
 use crate::server::replicated_log::sites;
 use crate::server::step::Step;
@@ -34,8 +34,8 @@ pub(crate) enum Obstacle {
 }
 
 impl Obstacle {
-    pub(crate) fn text(&self) -> Sentence {
-        let version = NEWEST.oldest_reader();
+    pub(crate) fn text(&self, rules: RulesVersion) -> Sentence {
+        let version = rules.oldest_reader();
         match self {
             Self::OldServer(name) => {
                 text!("the server {name} does not run version {version} yet", name, version)
@@ -55,22 +55,23 @@ impl Obstacle {
         }
     }
 
-    /// The obstacle of the server or site `name`, which runs `release`.
+    /// The obstacle of the server or site `name`, which runs `release`, for an upgrade to `rules`.
     fn of(
         name: &str,
         release: Option<Release>,
+        rules: RulesVersion,
         [old, unheard]: [fn(String) -> Self; 2],
     ) -> Option<Self> {
         match release {
             None => Some(unheard(name.into())),
-            Some(release) => (release < NEWEST.since()).then(|| old(name.into())),
+            Some(release) => (release < rules.since()).then(|| old(name.into())),
         }
     }
 }
 
-/// The entry with which the newest rules begin.
-pub(crate) fn finishing_entry(sender: &str) -> Message {
-    Message::of(NEWEST.first_entry().expect("later rules have a type of entry"), sender)
+/// The entry with which `rules` begin.
+pub(crate) fn finishing_entry(rules: RulesVersion, sender: &str) -> Message {
+    Message::of(rules.first_entry().expect("later rules have a type of entry"), sender)
 }
 
 /// What the first site has said, if this is another site.
@@ -82,8 +83,9 @@ impl LogEngine {
     /// The most important obstacle, if there is any.
     pub(crate) fn upgrade_obstacle(&self) -> Option<Obstacle> {
         use Obstacle::{FirstSite, OldServer, OldSite, UnheardServer, UnheardSite};
+        let rules = self.storage.now.next_rules();
         let of_servers = self.log.member_releases().filter_map(|(id, release)| {
-            Obstacle::of(id.as_str(), release, [OldServer, UnheardServer])
+            Obstacle::of(id.as_str(), release, rules, [OldServer, UnheardServer])
         });
         let of_sites = sites::describe(self).and_then(|sites| {
             if sites.name != sites.first {
@@ -91,7 +93,7 @@ impl LogEngine {
             }
             let each = sites.links.iter().filter_map(|link| {
                 let release = link.upgrade.and_then(|upgrade| upgrade.release);
-                Obstacle::of(&link.site, release, [OldSite, UnheardSite])
+                Obstacle::of(&link.site, release, rules, [OldSite, UnheardSite])
             });
             each.min()
         });
@@ -121,16 +123,16 @@ impl LogEngine {
             }
             Some(Obstacle::FirstSite(_)) => {
                 let first = of_first_site(&sites::describe(self)?)?;
-                (first.rules >= NEWEST.since()).then(|| finishing_entry(leader))
+                (first.rules >= NEWEST.since()).then(|| finishing_entry(NEWEST, leader))
             }
             Some(Obstacle::UnheardServer(_) | Obstacle::UnheardSite(_)) => {
-                trial.filter(|trial| !trial.is_marked_in(term)).map(|_| noop(&mark_id()))
+                trial.filter(|trial| !trial.is_marked_in(term)).map(|_| noop(&NEWEST.trial_id()))
             }
             None => match trial.filter(|trial| trial.is_marked_in(term)) {
-                None => Some(noop(&mark_id())),
+                None => Some(noop(&NEWEST.trial_id())),
                 Some(trial) => (trial.until_ms()
                     <= self.safe_ms().min(self.clocks.earliest_ms(step)))
-                .then(|| finishing_entry(leader).with_id(TRIAL_OVER_ID)),
+                .then(|| finishing_entry(NEWEST, leader).with_id(TRIAL_OVER_ID)),
             },
         }
     }
@@ -163,14 +165,19 @@ impl LogEngine {
         let of_first = sites::describe(self).as_ref().and_then(of_first_site);
         let own_until_ms = self.storage.trial().map(Trial::until_ms);
         let held = self.safe_ms().saturating_add(1)..=self.storage.log_time_ms();
-        let obstacle_text = self.upgrade_obstacle().as_ref().map(Obstacle::text);
+        let rules = self.storage.now.next_rules();
+        let obstacle_text = self.upgrade_obstacle().map(|obstacle| obstacle.text(rules));
         Some(Box::new(UpgradeStatus {
-            version: NEWEST.oldest_reader().into(),
+            version: rules.oldest_reader().into(),
             until_ms: of_first.map_or(own_until_ms, |first| first.until_ms),
             waits_for_clock: own_until_ms.is_some_and(|until_ms| held.contains(&until_ms)),
             obstacle: obstacle_text.as_ref().map(ToString::to_string),
             obstacle_text,
-            held_back: HELD_BACK.map(String::from).into(),
+            held_back: if rules == NEWEST {
+                HELD_BACK.map(String::from).into()
+            } else {
+                Vec::new()
+            },
         }))
     }
 }

@@ -81,7 +81,10 @@ fn a_join_that_was_allowed_once_does_not_open_a_room_that_was_closed_since() {
     cluster.advance(6000);
     assert_eq!(got(&mut cluster, &eve).last().unwrap(), "ERROR BEHIND");
     cluster.take(&mona);
-    assert_eq!(change(&mut cluster, &mona, AccessChange::Private), ["ACCOUNT"]);
+    let told = change(&mut cluster, &mona, AccessChange::Private);
+    assert!(
+        matches!(&told[..], [line, answer] if line.starts_with("CHAT readers-") && answer == "ACCOUNT")
+    );
     assert_eq!(enter(&mut cluster, &eve), ["ERROR NOT_ALLOWED"]);
 }
 

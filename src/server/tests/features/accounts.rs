@@ -4,7 +4,7 @@ use super::*;
 use crate::domain::Token;
 use crate::protocol::Refusal;
 use crate::protocol::content::{AccountContent, NewLogin, NewToken, Role};
-use crate::server::core::presence::SESSIONS_MAX;
+use crate::server::chat_state::sessions::SESSIONS_MAX;
 use crate::server::test_cluster::add_account;
 
 pub(super) fn with_password(session: &str, password: &str) -> ClientJoin {

@@ -292,7 +292,7 @@ fn a_login_that_only_seemed_to_expire_works_again_after_the_correction() {
         chat.restart_at(TODAY_MS + YEAR_MS);
         assert!(!is_valid(&chat));
         let snapshot = chat.state().to_snapshot();
-        assert!(snapshot.starts_with(b"{\"version\":12,"));
+        assert!(snapshot.starts_with(b"{\"version\":13,"));
         let loaded = ReplicatedStorage::from_snapshot(&snapshot[..]).unwrap();
         assert_eq!(loaded.now.removal_ms(), chat.state().now.removal_ms());
         chat.run(wrong_for_ms);

@@ -4,6 +4,7 @@ mod actions;
 mod bystanders;
 mod changes;
 mod costs;
+mod deleted_rooms;
 mod former;
 mod home;
 mod import;
@@ -13,9 +14,11 @@ mod moving;
 mod names;
 mod people;
 mod personal;
+mod polls;
 mod push;
 mod reach;
 mod rooms;
+mod unread;
 mod ways_in;
 
 use serde_json::{Value, json};
@@ -185,6 +188,7 @@ fn a_ring_refuses_each_type_and_keeps_the_connection() {
                 | "RULES_0_7"
                 | "RULES_0_8"
                 | "RULES_0_9"
+                | "RULES_0_10"
                 | "CERTIFICATE"
                 | "ENROL"
                 | "SITE"

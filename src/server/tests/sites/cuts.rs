@@ -191,6 +191,8 @@ fn neither_an_invitation_nor_an_opening_overtakes_a_deletion() {
         world.until("dan may read the room", |world| {
             world.state(1).rights().is_reader("dan", "board")
         });
-        assert!(world.texts(1, "board").is_empty(), "{kind}");
+        let mut texts = world.texts(1, "board");
+        texts.retain(|text| !text.starts_with("made this room public."));
+        assert!(texts.is_empty(), "{kind}");
     }
 }

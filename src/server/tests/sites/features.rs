@@ -81,7 +81,7 @@ fn a_thread_has_its_root_at_each_site() {
     );
     assert_eq!(
         listed(&mut world, "bob", "lobby")["threads"],
-        json!([{"index": here, "unread": 1}])
+        json!([{"index": here, "unread": 1, "read_index": here}])
     );
 }
 

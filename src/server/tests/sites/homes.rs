@@ -221,7 +221,9 @@ fn a_room_that_closes_and_opens_leaves_a_site_and_returns() {
     world.done("ann", "ROOM", "lobby", json!({"private": false}));
     world.agree();
     world.enter("cem", "lobby");
-    assert_eq!(world.texts(2, "lobby"), ["hello", "among us"]);
+    let texts = world.texts(2, "lobby");
+    let sentences: Vec<_> = texts.iter().filter_map(|text| text.split('.').next()).collect();
+    assert_eq!(sentences, ["hello", "made this room private", "among us", "made this room public"]);
     ["ann", "bob", "cem"]
         .into_iter()
         .for_each(|it| assert_eq!(listed(&mut world, it, "lobby")["members"], 3));

@@ -16,7 +16,7 @@ const SAME_ID_MAX: usize = 8;
 const READ_AHEAD: usize = 8;
 /// How many parts are searched for a user's own messages among the unread ones. Earlier own messages count as unread.
 const OWN_PARTS_MAX: usize = 4;
-/// How many parts are read to count imported messages. In later parts, replies and own messages are counted too.
+/// How many parts are read to count imported messages. In later parts, own messages are counted too.
 const IMPORTED_PARTS_MAX: usize = 4;
 
 /// A search for the last messages without replies ends when it has read this many bytes. The cache must hold them all.
@@ -248,7 +248,7 @@ impl Room {
 
     /// See [`MessageStorage::count_imported`](super::super::MessageStorage::count_imported).
     pub(in super::super) fn count_imported(&self, user: &str, after: Index) -> Read<u64> {
-        let mut parts = self.parts_after(after).filter(|at| self.head(*at).amount().quiet > 0);
+        let mut parts = self.parts_after(after).filter(|at| self.head(*at).imported() > 0);
         let mut count = 0;
         self.visit_parts(parts.by_ref().take(IMPORTED_PARTS_MAX), after, |row| {
             if entry_of(&row).is_message() && Details::are_quiet(row.details) {
@@ -258,7 +258,7 @@ impl Room {
             }
             true
         })?;
-        Ok(count + parts.map(|at| self.head(at).amount().quiet).sum::<u64>())
+        Ok(count + parts.map(|at| self.head(at).imported()).sum::<u64>())
     }
 
     /// `after`, or the last of the replies and imported messages that follow it before any unread message.

@@ -138,6 +138,10 @@ impl PeopleEditor<'_> {
                 self.trail.erase_from_trail(&name);
                 self.note(Act::ErasedAccount, &name);
             }
+            A::EraseFormer { name } => {
+                self.erase_former(&name)?;
+                self.note(Act::ErasedFormerAccount, &name);
+            }
             A::Token { name, token } => {
                 self.people.account_mut(&name)?.add_token(token, asked.device, self.now)?;
                 if !is_of_operator || !token.id.is_lasting() {
@@ -145,7 +149,11 @@ impl PeopleEditor<'_> {
                 }
             }
             A::Revoke { name, token } => self.revoke(&name, token.as_deref(), is_of_operator)?,
-            A::Access { .. } | A::List { .. } | A::Listed { .. } | A::Done => {}
+            A::Access { .. }
+            | A::DeleteRoom { .. }
+            | A::List { .. }
+            | A::Listed { .. }
+            | A::Done => {}
         }
         Ok(())
     }

@@ -33,6 +33,22 @@ impl People {
         let webhooks = self.account(name).into_iter().flat_map(Account::webhooks);
         webhooks.map(|(_, webhook)| webhook.room.clone()).collect()
     }
+
+    /// Ends the webhooks of the deleted room `room_id`, and takes it out of all sections. Looks at all accounts.
+    pub(crate) fn forget_room(&mut self, room_id: &str) {
+        let posts_there = |webhook: &Webhook| *webhook.room == *room_id;
+        let names = self.accounts().names_where(|account| {
+            account.webhooks().any(|(_, webhook)| posts_there(webhook))
+                || account.sections().iter().any(|section| section.rooms.contains(room_id))
+        });
+        for name in names {
+            let Ok(account) = self.account_mut(&name) else { continue };
+            account.tokens.retain(|_, token| !token.webhook.as_ref().is_some_and(posts_there));
+            let mut sections = account.sections().to_vec();
+            sections.iter_mut().for_each(|section| _ = section.rooms.remove(room_id));
+            account.set_sections(sections);
+        }
+    }
 }
 
 impl PeopleEditor<'_> {
@@ -43,6 +59,9 @@ impl PeopleEditor<'_> {
         token: NewToken,
         webhook: &Webhook,
     ) -> Result<(), Denial> {
+        if self.rooms.is_deleted(&webhook.room) {
+            return Err(Denial::DELETED_ROOM);
+        }
         if self.rooms.group_members(&webhook.room).is_some() {
             return Err(Denial::FIXED_GROUP);
         }

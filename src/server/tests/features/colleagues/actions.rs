@@ -10,8 +10,8 @@ use crate::server::chat_state::push::PushKey;
 use crate::server::replicated_log::LogEngine;
 use crate::server::replicated_log::services::files::report_synced;
 
-/// These need another chat, a new machine or a certificate authority. `RULES_0_9` occurs once, and is meant for all.
-const NOT_PLAYED: [&str; 4] = ["SITE", "ENROL", "CERTIFICATE", "RULES_0_9"];
+/// These need another chat, a new machine or a certificate authority. New rules begin once, and are meant for all.
+const NOT_PLAYED: [&str; 5] = ["SITE", "ENROL", "CERTIFICATE", "RULES_0_9", "RULES_0_10"];
 
 /// The sender, the type, the room and the content of each action. A `*` marks an action that is meant for all, or that looks through all
 /// people, rooms or records by its nature: a search, a directory, an erasure.
@@ -100,6 +100,8 @@ admin PERSON - {"user": "new$n", "display_name": "Newcomer $n"}
 admin ACCOUNT - {"kind": "role", "name": "new$n", "role": "moderator"}
 newcomer CLIENT_LEAVE - {}
 admin ACCOUNT - {"kind": "disable", "name": "new$n", "disabled": true}
+*admin RESOLVE - {"contents_of": "board$n"}
+*admin ACCOUNT - {"kind": "delete_room", "room": "board$n"}
 *admin RESOLVE - {"messages_of": "new$n"}
 *admin ACCOUNT - {"kind": "erase", "name": "new$n"}
 operator IMPORT - {"items": [{"person": {"source": "a$n", "name": "imported$n", "role": "member"}}]}
@@ -131,7 +133,7 @@ pub(super) fn actions() -> impl Iterator<Item = Action> {
 /// The content of CLIENT_JOIN for the page of today, without a password.
 pub(super) fn page_greeting() -> Value {
     let accepts = ["UPDATE", "TYPING", "ROOMS", "PEOPLE", "PRESENCE", "HOME", "COMMAND"];
-    json!({"accepts": accepts, "changed_people": true})
+    json!({"accepts": accepts, "changed_people": true, "short_updates": true})
 }
 
 /// The fields of a subscription beside its endpoint.

@@ -148,7 +148,7 @@ fn an_export_and_an_erasure_skip_the_reactions_of_other_owners_of_the_name() {
     react(&mut team, &guest, &[(new, "🎉")]);
     team.fill(alice);
     let mut exported = Vec::new();
-    Exporter(team.state()).export("bob", |line| {
+    Exporter { state: team.state(), former: None }.export("bob", |line| {
         exported.extend(line.get("reaction").map(|own| json!([own["seq"], own["emoji"]])));
     });
     assert_eq!(json!(exported), json!([[shared, "👀"], [shared, "🚀"], [new, "👀"]]));
@@ -240,4 +240,23 @@ fn an_archive_keeps_apart_two_owners_of_a_name_in_old_data() {
         .message_at("alice+bob", index)
         .unwrap();
     assert_eq!((&*archived.by, &*archived.room), ("bob~former", "alice+bob~former"));
+}
+
+#[test]
+fn the_erasure_of_an_earlier_owner_leaves_the_present_account() {
+    let mut team = Team::new();
+    let [alice, earlier, _] = &team.users.clone();
+    team.say(earlier, "lobby", "of the first bob");
+    team.cluster.manage("n1", &AccountContent::Remove { name: "bob".parse().unwrap() });
+    team.cluster.namesake("n3", "bob", "sesame");
+    let present = team.bob_with("present");
+    team.say(&present, "lobby", "of the second bob");
+    assert!(
+        team.done(alice, "PEOPLE", "", json!({"names": ["bob"]}))["people"][0]["since"].is_u64()
+    );
+    team.done(alice, "ACCOUNT", "", json!({"kind": "erase_former", "name": "bob"}));
+    team.cluster.advance(15_000);
+    assert_eq!(team.texts(), ["of the second bob"]);
+    assert!(team.state().account("bob").is_some() && team.state().next_erasure().is_none());
+    team.check_states();
 }

@@ -59,7 +59,7 @@ fn each_command_refuses_a_user_without_the_right() {
     }
     assert_eq!(
         team.done(&bob, "HOME", "", json!({})),
-        json!({"team": "", "is_new": true, "card": {}, "language": "", "browser_language": "", "sections": [], "has_quotations": true, "has_rules_0_9": true})
+        json!({"team": "", "is_new": true, "card": {}, "language": "", "browser_language": "", "sections": [], "has_quotations": true, "has_rules_0_9": true, "has_guests": true, "has_rules_0_10": true})
     );
 
     let secret = team.say(&alice, "alice+carol", "psst");

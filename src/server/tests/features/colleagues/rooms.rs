@@ -93,6 +93,8 @@ fn channel_mentions_the_followers_and_here_those_in_the_room_unless_they_have_mu
     team.say(&alice, "lobby", "@here @channel");
     team.say(&alice, "lobby", "@carol");
     assert_eq!(team.counts(&carol), ["lobby 4/3/0"]);
+    team.done(&carol, "FOLLOW", "lobby", json!({"notify": "mentions"}));
+    assert_eq!(team.counts(&carol), ["lobby 4/3/0"]);
     team.check_states();
 }
 
