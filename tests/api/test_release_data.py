@@ -206,6 +206,10 @@ def as_of_today(expected):
             del question["last"]
         if question.get("ask", {}).get("type") == "ROOMS":
             question["answer"].pop("only_describes", None)
+        if question.get("ask", {}).get("type") == "INBOX":
+            items = question["answer"]["items"]
+            last_in_thread = {item.get("thread"): item for item in reversed(items)}
+            items[:] = [item for item in items if item["reason"] != "reply" or "thread" not in item or last_in_thread[item["thread"]] is item]
     expected.get("operation", {}).pop("unsettled_tokens", None)
     return expected
 

@@ -12,7 +12,7 @@ use crate::protocol::content::audit::{Act, Record};
 use crate::protocol::content::{Follow, Role};
 use crate::server::chat_state::audit::acts;
 use crate::server::chat_state::upgrade::RulesVersion::V0_5;
-use crate::server::chat_state::{Account, Denial, Noted, RoomEditor, Tag};
+use crate::server::chat_state::{Account, Noted, RoomEditor, Tag};
 
 /// What happens to a user in a room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

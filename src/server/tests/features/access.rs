@@ -35,7 +35,14 @@ fn log_in(cluster: &mut TestCluster, name: &str) -> End {
 fn enter(cluster: &mut TestCluster, client: &End) -> Vec<String> {
     cluster.join(client, "team", JoinRoom::default());
     cluster.advance(100);
-    got(cluster, client)
+    got_with_lines(cluster, client)
+}
+
+/// What `client` has got. A message that says who reads the room is `CHAT readers`, whatever its index.
+fn got_with_lines(cluster: &mut TestCluster, client: &End) -> Vec<String> {
+    let shorten =
+        |told: String| if told.starts_with("CHAT readers-") { "CHAT readers".into() } else { told };
+    got(cluster, client).into_iter().map(shorten).collect()
 }
 
 /// `client` changes the access list of the room. Returns the answer.
@@ -44,7 +51,7 @@ fn change(cluster: &mut TestCluster, client: &End, change: AccessChange) -> Vec<
     let msg = Envelope::typed("ACCOUNT", "").with_id("m").with_content(&content);
     cluster.say(client, msg);
     cluster.advance(100);
-    got(cluster, client)
+    got_with_lines(cluster, client)
 }
 
 /// Everything that the server tells `client` about rooms, as text.
@@ -81,10 +88,7 @@ fn a_join_that_was_allowed_once_does_not_open_a_room_that_was_closed_since() {
     cluster.advance(6000);
     assert_eq!(got(&mut cluster, &eve).last().unwrap(), "ERROR BEHIND");
     cluster.take(&mona);
-    let told = change(&mut cluster, &mona, AccessChange::Private);
-    assert!(
-        matches!(&told[..], [line, answer] if line.starts_with("CHAT readers-") && answer == "ACCOUNT")
-    );
+    assert_eq!(change(&mut cluster, &mona, AccessChange::Private), ["CHAT readers", "ACCOUNT"]);
     assert_eq!(enter(&mut cluster, &eve), ["ERROR NOT_ALLOWED"]);
 }
 
@@ -100,7 +104,7 @@ fn a_client_that_others_do_not_see_has_no_more_rights_than_others() {
     assert_eq!(enter(&mut cluster, &unseen), ["ACK", "CHAT a"]);
     cluster.log_of("n1").set_fault(None);
     cluster.take(&mona);
-    assert_eq!(change(&mut cluster, &mona, AccessChange::Private), ["ACCOUNT"]);
+    assert_eq!(change(&mut cluster, &mona, AccessChange::Private), ["CHAT readers", "ACCOUNT"]);
     assert_eq!(got(&mut cluster, &unseen).last().unwrap(), "ERROR NOT_READY");
     assert!(cluster.is_closed(&unseen));
     let again = hello(&mut cluster, "eve", &with_password("unseen", "sesame"));
@@ -126,7 +130,7 @@ fn a_private_room_is_hidden_from_everybody_who_is_not_invited() {
     cluster.take(&eve);
     assert!(told_of_rooms(&mut cluster, &eve, true).contains("team"));
     assert_eq!(change(&mut cluster, &eve, AccessChange::Private), ["ERROR NOT_ALLOWED"]);
-    assert_eq!(change(&mut cluster, &mona, AccessChange::Private), ["ACCOUNT"]);
+    assert_eq!(change(&mut cluster, &mona, AccessChange::Private), ["CHAT readers", "ACCOUNT"]);
     // She has to connect again, and learns nothing more about the room.
     assert_eq!(got(&mut cluster, &eve), ["ERROR NOT_READY"]);
     assert!(cluster.is_closed(&eve) && !cluster.is_closed(&mona));
@@ -146,12 +150,15 @@ fn a_private_room_is_hidden_from_everybody_who_is_not_invited() {
     assert_eq!(enter(&mut cluster, &bob), ["ERROR NOT_ALLOWED"]);
     let invite = AccessChange::Invite("bob".parse().unwrap());
     assert_eq!(change(&mut cluster, &mona, invite)[2..], ["ACCOUNT"]);
-    assert_eq!(enter(&mut cluster, &bob), ["ACK", "CHAT a", "CHAT b"]);
+    assert_eq!(enter(&mut cluster, &bob), ["ACK", "CHAT a", "CHAT readers", "CHAT b"]);
     let exclude = AccessChange::Exclude("bob".parse().unwrap());
     assert!(change(&mut cluster, &mona, exclude).contains(&"ACCOUNT".to_string()));
     assert!(cluster.is_closed(&bob));
     assert_eq!(change(&mut cluster, &root, AccessChange::Public), ["ACCOUNT"]);
-    assert_eq!(enter(&mut cluster, &eve), ["ACK", "CHAT a", "CHAT b"]);
+    assert_eq!(
+        enter(&mut cluster, &eve),
+        ["ACK", "CHAT a", "CHAT readers", "CHAT b", "CHAT readers"]
+    );
 }
 
 #[test]
