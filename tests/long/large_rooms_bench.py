@@ -121,9 +121,14 @@ def opening_bytes(chat: Cluster, room: str) -> int:
     with Page(chat, NAMES[0]) as page:
         page.received = 0
         joined = page.ask("JOIN_ROOM", room_id=room, content={"history": HISTORY, "unless_replies": True})
-        shown = len(page.ask("HISTORY", room_id=room, content={"last": HISTORY, "without_replies": True})["messages"]) if joined.get("left_out") else 0
+        for _ in range(joined["history"]):
+            while page.next_frame()["type"] != "CHAT":
+                pass
+        shown, before = joined["history"], None
         while shown < HISTORY:
-            shown += page.next_frame()["type"] == "CHAT"
+            answer = page.ask("HISTORY", room_id=room, content={"last": HISTORY - shown, "without_replies": True} | ({"before": before} if before else {}))
+            shown += len(answer["messages"])
+            before = answer.get("earlier") or answer["messages"][0]["seq"]
         return page.received
 
 

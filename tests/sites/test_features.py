@@ -49,9 +49,9 @@ class Features(SiteCase):
         ann.ask("JOIN_ROOM", room_id="old-plans")
         ann.say("the budget", "old-plans")
         ann.ask("LEAVE_ROOM", room_id="old-plans")
-        until("lyon has the room", lambda: "old-plans" in str(bob.ask("DIRECTORY")) and texts(bob, "old-plans"))
-        done = self.lyon.operate("room", "delete", "Old plans", "--yes")
-        self.assertIn("one room for good, with 1 message,", done.stderr)
+        until("lyon knows the room", lambda: "old-plans" in str(bob.ask("DIRECTORY")))
+        until("lyon has its message", lambda: "one room for good, with 1 message," in self.lyon.operate("room", "delete", "Old plans", "--dry-run").stderr)
+        self.lyon.operate("room", "delete", "Old plans", "--yes")
         for client in (ann, bob):
             until("the room is gone", lambda client=client: "old-plans" not in str(client.ask("DIRECTORY")))
             self.assertRaisesRegex(AssertionError, "deleted_room", client.ask, "JOIN_ROOM", room_id="old-plans")

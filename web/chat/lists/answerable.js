@@ -19,12 +19,14 @@ function showMenu(anchor, actions) {
  * @param {import("../messages/quoted.js").Chat} said
  * @param {Omit<import("./entry.js").Head, "open">} head
  * @param {number} [root] of the thread that a click on the row opens. Without it, a click shows the message in its room.
- * @param {boolean} [followsThread] whether the row above is of the same thread, so that a reply needs no line with its question
+ * @param {object} [place]
+ * @param {boolean} [place.followsThread] whether the row above is of the same thread, so that a reply needs no line with its question
+ * @param {boolean} [place.isWholeThread] whether the row stands for several unread replies, so that the thread opens at the first of them
  */
-export function answerable(said, head, root, followsThread = false) {
+export function answerable(said, head, root, { followsThread = false, isWholeThread = false } = {}) {
   const { room_id: id, seq } = said;
   const room = chat.rooms.get(id);
-  const reply = () => openThreadBesideList(id, root ?? room?.detailsOf(seq)?.thread ?? seq, root && root !== seq ? seq : undefined);
+  const reply = () => openThreadBesideList(id, root ?? room?.detailsOf(seq)?.thread ?? seq, root && root !== seq && !isWholeThread ? seq : undefined);
   /** @type {import("./entry.js").Action[]} */
   const answers = [["react", t("Add a reaction"), (button) => pickReaction(id, said, button)], ["reply", t("Reply in a thread"), reply]];
   const actions = [...(room && !room.whyNoWriting ? answers : []), ...(head.actions ?? [])].filter((action) => action !== false);

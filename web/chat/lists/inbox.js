@@ -49,7 +49,7 @@ const isUnreadMention = (item) => !item.is_read && item.reason !== "reply";
 function build(item) {
   const count = unreadRepliesOf(item);
   const head = { label: sentenceOf(item), badge: !item.is_read && (count > 1 ? tn("{{count}} new", "{{count}} new", { count }) : tc("unread", "new")) };
-  return item.message ? answerable(item.message, head, item.thread) : entry({ ...head, open: () => jumpTo(item) }, element("small", {}, shortTime(item.ms)));
+  return item.message ? answerable(item.message, head, item.thread, { isWholeThread: count > 1 }) : entry({ ...head, open: () => jumpTo(item) }, element("small", {}, shortTime(item.ms)));
 }
 
 // Changes when the servers may have other items.

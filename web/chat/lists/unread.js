@@ -125,7 +125,7 @@ function messagesOf({ room, listed }) {
     const count = root > 0 && !listed.slice(at + 1).some((later) => rootOf(room, later) === root) ? (room.threads.get(root) ?? 0) : 0;
     const note = count > 1 ? tn("In a thread with {{count}} new reply", "In a thread with {{count}} new replies", { count }) : t("In a thread");
     const build = () => {
-      const row = answerable(said, { label: root ? t("In a thread") : t("Show") }, root || undefined, followsThread);
+      const row = answerable(said, { label: root ? t("In a thread") : t("Show") }, root || undefined, { followsThread, isWholeThread: count > 1 });
       if (root) row.querySelector(".head")?.setAttribute("data-note", note);
       return row;
     };
