@@ -149,7 +149,10 @@ impl Clients {
     /// Whether the next server of `site` has finished the upgrade, and what its status says of its operation.
     pub(super) fn has_finished_upgrade(&mut self, site: Site) -> Checked<(bool, Value)> {
         let operation = self.order(site, "STATUS", json!({}))?["operation"].take();
-        let is_finished = !operation["upgrade"].is_object();
+        // The previous release knows nothing of this upgrade.
+        let is_previous = self.driver.has_previous_release()
+            && operation["oldest_version"] != env!("CARGO_PKG_VERSION");
+        let is_finished = !is_previous && !operation["upgrade"].is_object();
         Ok((is_finished, operation))
     }
 

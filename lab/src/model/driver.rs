@@ -90,6 +90,11 @@ pub(crate) trait Driver {
         0
     }
 
+    /// Whether some clusters run the previous release.
+    fn has_previous_release(&self) -> bool {
+        false
+    }
+
     /// What only servers with threads and disks have.
     fn machines(&mut self) -> Option<&mut dyn Machines>;
 }

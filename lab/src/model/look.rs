@@ -30,7 +30,7 @@ pub(super) struct Look {
     files: BTreeMap<u64, usize>,
 }
 
-fn questions(chat: &Chat, has_search: bool) -> Vec<(Way, Value)> {
+fn questions(chat: &Chat, search: Option<Value>) -> Vec<(Way, Value)> {
     let ask = |way: Way, kind: &str, room: &str| (way, frame(kind, room, json!({})));
     // The answer to the first one comes when the server has applied all that is committed.
     let mut all = vec![
@@ -54,7 +54,7 @@ fn questions(chat: &Chat, has_search: bool) -> Vec<(Way, Value)> {
             ask(Way::Pins, "MARKED", place),
         ]);
     }
-    all.extend(has_search.then(|| (Way::Search, frame("SEARCH", "", json!({"query": "note"})))));
+    all.extend(search.map(|search| (Way::Search, frame("SEARCH", "", search))));
     all
 }
 
@@ -76,7 +76,12 @@ fn request_for_link(chat: &Value) -> Option<Value> {
 impl Look {
     /// Asks about the places of `chat`.
     pub(super) fn take(clients: &mut Clients, chat: &Chat) -> Checked<Self> {
-        let questions = questions(chat, clients.driver.machines().is_some());
+        let mut search = json!({"query": "note"});
+        // Version 0.9 searches all private rooms for an admin, unless the request says otherwise.
+        if clients.driver.has_previous_release() {
+            search["as_member"] = true.into();
+        }
+        let questions = questions(chat, clients.driver.machines().map(|_| search));
         let ways = questions
             .iter()
             .map(|it| it.0)

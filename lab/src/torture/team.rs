@@ -147,6 +147,10 @@ impl Driver for Team {
         self.operator.verify_folders()
     }
 
+    fn has_previous_release(&self) -> bool {
+        self.operator.has_previous_release()
+    }
+
     fn machines(&mut self) -> Option<&mut dyn Machines> {
         Some(self)
     }

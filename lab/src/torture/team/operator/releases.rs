@@ -40,6 +40,10 @@ fn must_blame_version(command: &str, refusal: Option<String>) -> Checked {
 }
 
 impl Operator {
+    pub(in crate::torture::team) fn has_previous_release(&self) -> bool {
+        self.previous.is_some()
+    }
+
     pub(super) fn take_release_step(&mut self, step: ReleaseStep) -> Checked {
         let previous = self.previous.clone().ok_or_else(|| {
             Finding::new(CANNOT_RUN, "this story needs --upgrade-from and a program")
