@@ -278,7 +278,9 @@ impl Look {
                 }
             }
             for place in chat.places() {
-                view.add_slack_history(machines, name, place)?;
+                // Slack's API knows a room only by its present name.
+                let shown = chat.rooms.get(place).map_or(place, |room| &room.title);
+                view.add_slack_history(machines, name, shown)?;
             }
             for (file, number) in &self.files {
                 if let (200, body) =
