@@ -45,6 +45,7 @@ use crate::domain::visible::visible_lines;
 use crate::error::StartError;
 use crate::protocol::content::{AccessChange, AccountContent, SearchRequest};
 use crate::protocol::{Draft, Request};
+use crate::server::chat_state::accounts::AccountEntry;
 use crate::system::threads::Threads;
 
 /// After this time without an acknowledgement, the user is informed.
@@ -354,7 +355,7 @@ impl TerminalClient {
         Ok(())
     }
 
-    /// Sends an admin's request about accounts. The token that it creates is shown only here.
+    /// Sends an admin's request about accounts. A new token is shown only here, once it is valid.
     fn manage(&self, words: &str) -> Result<(), String> {
         let order = user::typed(words)?;
         if let AccountContent::Add { name, .. } = &order.request
@@ -362,8 +363,13 @@ impl TerminalClient {
         {
             say!("* {}", user::naming::hides_group(name));
         }
-        order.lines_for(&self.client).iter().for_each(|line| say!("* {line}"));
-        if order.is_restricted {
+        let secrets = order.lines_for(&self.client);
+        if !secrets.is_empty() {
+            let entry = AccountEntry { restricted: order.is_restricted, ..order.request.into() };
+            self.answer_to::<AccountContent>(Request::Account(entry.into()))?;
+            secrets.iter().for_each(|line| say!("* {line}"));
+            say!("* done");
+        } else if order.is_restricted {
             self.client.restrict(order.request);
         } else {
             self.client.ask(Question::Account(order.request));

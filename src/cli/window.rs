@@ -266,13 +266,14 @@ impl Window {
     fn deliver(&mut self, delivery: &Delivery) -> String {
         let Delivery { room, sender, message_id, own, history, .. } = delivery;
         self.meet(sender);
-        if *own {
+        // `/delete` means the last line under the user's name, also one from another device.
+        if *sender == self.username {
             self.note_own(room, message_id);
-            if !history {
-                // The user typed this message in the open room, so it is on the screen already.
-                self.number(delivery, Some(&delivery.text));
-                return String::new();
-            }
+        }
+        if *own && !history {
+            // The user typed this message in the open room, so it is on the screen already.
+            self.number(delivery, Some(&delivery.text));
+            return String::new();
         }
         if self.room() == Some(room) {
             self.hear(sender);
@@ -319,6 +320,7 @@ impl Window {
 
     /// The [`line`](Self::line) of a message in the open room, which the user reads.
     fn read(&mut self, delivery: &Delivery) -> String {
+        self.ask_for_skipped(delivery);
         self.mark_read(delivery);
         self.line("", delivery)
     }
@@ -444,6 +446,15 @@ mod tests {
             _ => None,
         });
         assert_eq!(joined.collect::<Vec<_>>(), ["other"]);
+    }
+
+    #[test]
+    fn delete_means_the_last_line_under_the_own_name() {
+        let mut window = window();
+        window.lines_of(&said("lobby", "alice", "typed"));
+        let ClientEvent::Delivered(other) = said("lobby", "alice", "phone") else { panic!() };
+        window.lines_of(&ClientEvent::Delivered(Delivery { own: false, ..other }));
+        assert_eq!(window.own_message("lobby", 1).unwrap(), "lobby-phone");
     }
 
     #[test]

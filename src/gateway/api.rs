@@ -84,6 +84,9 @@ pub(crate) trait Server {
     /// Whether a room has this id, and no other room has it as its title.
     fn is_plain_room(&self, room: &str) -> bool;
 
+    /// Whether the room with this id was deleted for good.
+    fn is_deleted(&self, room: &str) -> bool;
+
     /// A secret value that is the same for all JWTs of the account `name`.
     fn salt_of(&self, name: &str) -> Option<TokenId>;
 

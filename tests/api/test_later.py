@@ -160,6 +160,24 @@ class Later(unittest.TestCase):
         enter("", "hello")
         return enter
 
+    def test_the_terminal_reads_no_mention_or_reply_that_it_has_not_shown(self):
+        self.team()
+        root = self.ann.post(self.server, "dev", "the plan")
+        self.ann.ask(self.server, "PUT", "rooms/dev/membership")
+        with closing(self.bob.connect(self.server)) as link:
+            self.bob.post(link, "dev", "@ann the early question")
+            self.bob.ask(link, "POST", f"rooms/dev/messages?thread={root}", "an early reply")
+            for number in range(210):
+                self.bob.post(link, "dev", f"chatter {number}")
+            self.bob.ask(link, "POST", f"rooms/dev/messages?thread={root}", "a late reply")
+        enter = self.terminal()
+        enter("/rooms", "REPLIES")
+        enter("/join dev", "the early question")
+        enter("/rooms", "REPLIES")
+        with Client(self.server, "ann", self.ann.token) as ann:
+            [room] = until("the room is read", lambda: [room for room in ann.ask("ROOMS", room_id="dev")["content"]["rooms"] if not room.get("mentions")])
+        self.assertEqual([thread["unread"] for thread in room["threads"]], [2])
+
     def test_the_terminal_measures_an_hour_by_the_servers_clock(self):
         self.team()
         self.server.kill()
@@ -185,6 +203,8 @@ class Later(unittest.TestCase):
         self.cluster.operate("user", "add", "carl", "--invite")
         self.cluster.operate("user", "remove", "carl")
         enter("/user add carl", "carl-2 is free")
+        enter("/user add bob", "bob-2 is free")
+        enter("/groups set carl bob", "carl-2 is free")
         enter('/groups set support "Bob", @ann', "@support: ann, bob")
         enter("/later 2090-03-29 draft", "2090-03-29 09:00 UTC (to lobby: draft)")
         [timer] = self.ann.ask(self.server, "GET", "me/timers")[1]["timers"]

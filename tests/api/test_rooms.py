@@ -3,6 +3,7 @@
 import json
 import tempfile
 import unittest
+from contextlib import closing
 from itertools import islice
 from pathlib import Path
 
@@ -26,6 +27,18 @@ class Rooms(unittest.TestCase):
 
     def rooms(self, bot):
         return {room["name"]: room for room in bot.ask(self.servers[2], "GET", "rooms")[1]["rooms"]}
+
+    def test_a_program_does_not_reach_a_new_room_with_the_title_of_a_deleted_one(self):
+        bot, server = self.bot("clerk", "admin"), self.servers[0]
+        self.assertEqual(bot.ask(server, "POST", "rooms", '{"title": "Pay Roll", "private": true}')[0], 201)
+        self.cluster.operate("room", "delete", "pay-roll", "--yes")
+        _, room = bot.ask(server, "POST", "rooms", '{"title": "Pay Roll"}')
+        for name in ("pay-roll", "Pay%20Roll"):
+            self.assertGreaterEqual(bot.ask(server, "POST", f"rooms/{name}/messages", "secret")[0], 400)
+        with closing(bot.connect(server)) as link:
+            link.request("POST", "/api/chat.postMessage", '{"channel": "#pay-roll", "text": "secret"}', {"Authorization": f"Bearer {bot.token}", "Content-Type": "application/json"})
+            self.assertFalse(json.load(link.getresponse())["ok"])
+        self.assertEqual(bot.texts(server, room["name"]), [])
 
     def test_a_changed_topic_is_set_and_a_fetched_one_changes_nothing(self):
         owner, member, server = self.bot("decorator", "member"), self.bot("lodger", "member"), self.servers[1]

@@ -47,7 +47,7 @@ impl TerminalClient {
         reply.ok_or("no server has answered yet; the request waits")?.map_err(refusal)
     }
 
-    fn answer_to<T: FromEvent>(&self, request: Request) -> Result<T, String> {
+    pub(super) fn answer_to<T: FromEvent>(&self, request: Request) -> Result<T, String> {
         T::from_event(self.reply_to(request)?.content)
             .ok_or_else(|| "the answer cannot be read".into())
     }

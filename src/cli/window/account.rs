@@ -45,6 +45,12 @@ pub(super) struct Account {
     shows_inbox: bool,
     /// Where `/mentions more` goes on.
     inbox_next: Option<Index>,
+    /// By root: the unread replies that were shown, until all of them are.
+    shown_replies: BTreeMap<Index, BTreeSet<Index>>,
+    /// The rooms whose earlier mentions were requested.
+    checked: BTreeSet<String>,
+    /// The rooms whose markers stay until those mentions are shown, by the `before` of the request.
+    held: BTreeMap<Index, String>,
 }
 
 impl Account {
@@ -63,6 +69,24 @@ impl Account {
             marker.until = marker.until.max(shown.until);
             marker.up_to = marker.up_to.max(shown.up_to);
         }
+    }
+
+    /// Notes that the reply at `index` to `root` is shown. Returns whether the thread's marker may pass it: no unread reply was skipped.
+    pub(super) fn completes(
+        &mut self,
+        room: &str,
+        root: Index,
+        index: Index,
+        is_own: bool,
+    ) -> bool {
+        let mut threads = self.room(room).into_iter().flat_map(|room| &room.threads);
+        let Some(thread) = threads.find(|thread| thread.index == root).cloned() else {
+            return true;
+        };
+        let shown = self.shown_replies.entry(root).or_default();
+        shown.retain(|reply| *reply > thread.read_index);
+        shown.extend((!is_own && index > thread.read_index).then_some(index));
+        shown.len() as u64 >= thread.unread
     }
 
     /// Lists the new group `room_id` of the `invited` users, before the servers do.
@@ -84,7 +108,10 @@ impl Account {
 
     /// The requests that move the markers.
     pub(super) fn take_markers(&mut self) -> Vec<Message<Request>> {
-        let markers = self.rooms.is_some().then(|| std::mem::take(&mut self.markers));
+        let is_due = |(room, _): &(String, Option<Index>), _: &mut ReadPosition| {
+            self.rooms.is_some() && self.held.values().all(|held| held != room)
+        };
+        let markers: Vec<_> = self.markers.extract_if(.., is_due).collect();
         let request = |((room, thread), read): ((String, Option<Index>), ReadPosition)| match thread
         {
             Some(index) => {
@@ -93,7 +120,7 @@ impl Account {
             }
             None => Request::Read(read).in_room(room),
         };
-        markers.into_iter().flatten().map(request).collect()
+        markers.into_iter().map(request).collect()
     }
 
     /// The other requests that are due.
@@ -225,12 +252,48 @@ impl Window {
         columns(&[titles].into_iter().chain(rows).collect::<Vec<_>>())
     }
 
+    /// Call for each message that is read in the open room. The history on the screen may begin after unread mentions, which the marker
+    /// would pass. So the first message asks for them.
+    pub(super) fn ask_for_skipped(&mut self, delivery: &Delivery) {
+        let has_mentions = self.account.room(&delivery.room).is_some_and(|room| room.mentions > 0);
+        if let Some(index) = delivery.index().filter(|_| has_mentions)
+            && self.account.checked.insert(delivery.room.clone())
+        {
+            self.ask_for_mentions(delivery.room.clone(), index);
+        }
+    }
+
+    fn ask_for_mentions(&mut self, room: String, before: Index) {
+        self.account.held.insert(before, room);
+        self.ask(Request::Inbox(InboxRequest { before: Some(before), unread_mentions: true }));
+    }
+
+    /// Shows the unread mentions of `room` that are not on the screen.
+    fn on_skipped(&mut self, room: String, page: InboxPage) -> String {
+        let mut text = String::new();
+        for item in page.items.iter().rev().filter(|item| item.room_id == room) {
+            if item.message.is_some()
+                && self.shown.find(|shown| shown.index == item.index).is_none()
+            {
+                text += &self.inbox_line(item, true);
+            }
+        }
+        if let Some(next) = page.next {
+            self.ask_for_mentions(room, next);
+        }
+        text
+    }
+
     /// Handles a page of the inbox. Unless the user has asked for it, shows only what is new and not on the screen.
     pub(super) fn on_inbox(
         &mut self,
         asked: InboxRequest,
         page: Result<InboxPage, String>,
     ) -> String {
+        let held = asked.before.filter(|_| asked.unread_mentions);
+        if let Some(room) = held.and_then(|before| self.account.held.remove(&before)) {
+            return self.on_skipped(room, page.unwrap_or_default());
+        }
         let is_wanted = asked.before.is_some() || std::mem::take(&mut self.account.shows_inbox);
         let page = match page {
             Ok(page) => page,

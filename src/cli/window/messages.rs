@@ -105,7 +105,11 @@ impl Window {
     pub(super) fn mark_read(&mut self, delivery: &Delivery) {
         let (Some(index), Some(ms)) = (delivery.index(), delivery.timestamp) else { return };
         let thread = self.shown.details(index).filter(|it| !it.is_in_room).and_then(|it| it.thread);
-        self.account.mark(&delivery.room, thread, ReadPosition { until: ms, up_to: Some(index) });
+        let is_own = delivery.sender == self.username;
+        if thread.is_none_or(|root| self.account.completes(&delivery.room, root, index, is_own)) {
+            let shown = ReadPosition { until: ms, up_to: Some(index) };
+            self.account.mark(&delivery.room, thread, shown);
+        }
     }
 
     pub(super) fn on_thread(

@@ -65,9 +65,10 @@ impl ApiError {
             ),
             "TLS_NEEDED" => (403, "Use https:// in the address."),
             "NOT_YOURS" => (403, "Change only messages of this account."),
+            "NOT_ALLOWED" if self.cause() == Cause::DeletedRoom => (403, "Use another room."),
             "NOT_ALLOWED" | "BANNED" | "INVITE_NEEDED" | "ROOM_KEY_NEEDED" | "ROOM_FULL" => (
                 403,
-                "The reason says which right this account lacks. Ask a moderator or an admin for it.",
+                "If the reason names a right that this account lacks, ask a moderator or an admin for it.",
             ),
             "UNKNOWN_PATH" => (404, "/api/v1/openapi.json lists the paths."),
             "UNKNOWN_EMOJI" => (404, "Use one emoji, percent-encoded, or its name, such as tada."),

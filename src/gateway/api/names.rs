@@ -51,6 +51,10 @@ impl Bot<'_, '_> {
         if server.is_plain_room(&key) && is_shown(&key) {
             return Ok(key);
         }
+        if server.is_deleted(&key) {
+            // The refusal names the deletion. A new room with that title may have other readers.
+            return Ok(key);
+        }
         let found = self.resolve_as(Sought::Room, name, Prefer::Title)?;
         let unknown =
             || ApiError::new("NOT_FOUND", "no room that this account may enter has this name now");

@@ -15,8 +15,11 @@ pub(crate) enum Poll {
     Several,
 }
 
+/// Each option needs an emoji with its number.
+const OPTIONS_MAX: usize = 10;
 /// The emoji of the options, in their order.
-pub(crate) const NUMBERS: [&str; 10] = ["1️⃣", "2️⃣", "3️⃣", "4️⃣", "5️⃣", "6️⃣", "7️⃣", "8️⃣", "9️⃣", "🔟"];
+pub(crate) const NUMBERS: [&str; OPTIONS_MAX] =
+    ["1️⃣", "2️⃣", "3️⃣", "4️⃣", "5️⃣", "6️⃣", "7️⃣", "8️⃣", "9️⃣", "🔟"];
 
 /// The result of a poll.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

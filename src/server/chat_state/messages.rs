@@ -51,7 +51,7 @@ pub(super) mod details;
 pub(crate) mod dropped;
 pub(crate) mod parking;
 pub(crate) mod pins;
-mod posting;
+pub(crate) mod posting;
 mod questions;
 pub(crate) mod revisions;
 mod room;

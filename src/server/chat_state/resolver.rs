@@ -41,7 +41,7 @@ impl Rooms {
             return Vec::from_iter(Some(id).filter(|id| are_known(id)).map(RoomId::from));
         }
         // A program that still posts to a deleted room must not reach a new room with its title, which may have other readers.
-        if prefer != Prefer::Title && self.is_deleted(&name) {
+        if prefer != Prefer::Title && self.is_deleted(&key_of(&name)) {
             return Vec::new();
         }
         let mut shown = self.shown_as(&name, &are_known);

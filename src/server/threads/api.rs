@@ -73,6 +73,12 @@ impl Server for ApiLink<'_> {
         })
     }
 
+    fn is_deleted(&self, room: &str) -> bool {
+        self.shell.step_in_turn(self.conn, |node, _| {
+            node.log_engine().is_some_and(|log| log.storage.rooms.is_deleted(room))
+        })
+    }
+
     fn salt_of(&self, name: &str) -> Option<TokenId> {
         self.shell.step_in_turn(self.conn, |node, _| {
             Some(node.log_engine()?.storage.account(name)?.linked.as_ref()?.salt)

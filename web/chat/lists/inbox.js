@@ -75,6 +75,8 @@ export class Inbox {
   unread = [];
   refresher = new Refresher(() => this.#load());
   #hasMore = false;
+  /** The unread mentions beyond the first page. */
+  #further = 0;
   /** The index of the newest item that the user was told of. Undefined before the first answer. @type {number | undefined} */
   #told;
 
@@ -82,7 +84,7 @@ export class Inbox {
   get badge() {
     const talks = [...chat.rooms.values()].filter((room) => room.isConversation);
     const items = this.unread.filter((item) => !talks.some(({ id }) => id === item.room_id));
-    const count = talks.reduce((sum, room) => sum + (room.isNotes ? 0 : Math.max(room.mentions, room.unreadReplies)), items.length);
+    const count = talks.reduce((sum, room) => sum + (room.isNotes ? 0 : Math.max(room.mentions, room.unreadReplies)), items.length + this.#further);
     return count === 0 ? "" : `${formatNumber(count)}${this.#hasMore ? "+" : ""}`;
   }
 
@@ -92,7 +94,9 @@ export class Inbox {
     const unread = page.found.filter((item) => !item.is_read);
     this.unread = unread;
     const listed = [...chat.rooms.values()].filter((room) => !room.isConversation).reduce((sum, room) => sum + room.mentions, 0);
-    this.#hasMore = page.hasMore && (unread.length === page.found.length || listed > unread.filter(isUnreadMention).length);
+    const shown = unread.filter((item) => item.reason === "mention" && !chat.rooms.get(item.room_id)?.isConversation);
+    this.#further = page.hasMore ? Math.max(0, listed - shown.length) : 0;
+    this.#hasMore = page.hasMore && unread.length === page.found.length;
     version += 1;
     const invitations = unread.filter((item) => item.reason === "invitation");
     for (const item of invitations) chat.roster?.enter(item.room_id).noteEvent(item.ms);

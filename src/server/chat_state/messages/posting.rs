@@ -14,7 +14,7 @@ use crate::server::chat_state::{Effect, MessageEditor};
 use std::borrow::Cow;
 
 /// The sender of what the servers say for an operator, who has no user name.
-const OPERATOR: &str = "operator";
+pub(crate) const OPERATOR: &str = "operator";
 
 impl MessageEditor<'_> {
     /// Applies the CHAT at `seq` of the session `id`.

@@ -9,12 +9,15 @@ use serde::{Deserialize, Serialize};
 use super::People;
 use crate::domain::checked::NUMBER_MAX;
 use crate::domain::emoji::LOGO;
+use crate::domain::mentions::{CHANNEL, HERE};
 use crate::domain::{Index, TokenId};
 use crate::protocol::Message;
 use crate::protocol::content::Role;
 use crate::protocol::content::audit::{Act, Record};
 use crate::protocol::content::bots::BotCommands;
 use crate::protocol::content::home::{Groups, OpenInvitation, TeamChange};
+use crate::server::chat_state::messages::posting::OPERATOR;
+use crate::server::chat_state::upgrade::RulesVersion::V0_10;
 use crate::server::chat_state::upgrade::RulesVersion::{V0_5, V0_8};
 use crate::server::chat_state::{Denial, Noted, PeopleEditor};
 
@@ -88,7 +91,11 @@ impl People {
 
     /// Whether a newcomer may choose `name`. With that of a removed account, it would seem to have written the old messages.
     pub(crate) fn is_for_newcomers(&self, name: &str) -> bool {
-        !self.knows_account(name) && !self.is_erasing(name) && self.group(name).is_none()
+        let is_reserved = self.now.has_rules(V0_10) && [CHANNEL, HERE, OPERATOR].contains(&name);
+        !is_reserved
+            && !self.knows_account(name)
+            && !self.is_erasing(name)
+            && self.group(name).is_none()
     }
 
     /// Counts a use of the invitation `id` by `user`. Returns false if it is none that `user` can use.

@@ -211,9 +211,19 @@ fn tell(engine: &mut LogEngine, core: &mut Core, done: &mut Committed) {
     }
 }
 
-fn answer(_: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
+fn answer(engine: &mut LogEngine, core: &mut Core, answer: &Answer, step: &Step) {
     let Answer { conn, entry, applied } = answer;
     let is_awaited = entry.sender_id.is_empty() || answer.is_connected(core);
+    if is_awaited
+        && *applied == Effect::Refused(Denial::AccountExists)
+        && let Change::Account(AccountEntry { change: AccountContent::Add { name, .. }, .. }) =
+            entry.change()
+    {
+        let free = engine.storage.people.free_name(name);
+        let text = text!("there is an account with this name already; {free} is free", free);
+        core.refuse(*conn, &entry.message_id, &Refusal::no_change(text), step);
+        return;
+    }
     if !is_awaited || answer.refuse(core, &entry.message_id, step) {
         return;
     }

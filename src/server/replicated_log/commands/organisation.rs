@@ -85,6 +85,12 @@ pub(super) fn request(
     {
         return Err(not_ready("a majority does not have the picture yet"));
     }
+    if let TeamChange::Group { name, .. } = &change
+        && engine.storage.people.group(name).is_none()
+    {
+        // Old mentions of the account would lead to the group.
+        engine.storage.people.must_not_be_retired(&Name::of_old(name))?;
+    }
     if let TeamChange::Invite { .. } = change {
         must_prove(engine, core, request, WayIn::Link, "")?;
     }
