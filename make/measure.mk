@@ -8,12 +8,22 @@ OLD =
 PROFILE = dist
 MEASURE = cargo run --profile $(PROFILE) --quiet --locked --package roundtable-lab
 
-.PHONY: bench bench-peers bench-team costs-bench growth history scale pages search-bench files-bench import-bench timers-bench large-rooms-bench sites-scale sites-bench allocator-bench
+.PHONY: bench bench-interfaces floods bench-peers bench-team costs-bench growth history scale pages search-bench files-bench import-bench timers-bench large-rooms-bench sites-scale sites-bench allocator-bench
 
 ##@ Measurements
 
 bench: ## how fast servers are, and what the machine could do; WORKLOADS=writes is only that
 	@$(MEASURE) -- bench $(WORKLOADS) --design '$(DESIGN)'
+
+bench-interfaces: PROFILE = release
+bench-interfaces: ## time each feature through each interface at two sizes, for some 25 minutes; OPTIONS='--runs 1 thread:' is one shape (Linux)
+	@cargo build --profile $(PROFILE) --locked
+	@PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" exec $(PYTHON) tests.long.interfaces $(OPTIONS)
+
+floods: PROFILE = release
+floods: ## check that HTTP requests of strangers, and of a bot, cause no election and disconnect nobody, for some 40 seconds
+	@cargo build --profile $(PROFILE) --locked
+	@PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" exec $(PYTHON) tests.long.floods
 
 bench-peers: ## run Roundtable in turn with Debian's redis-server, nats-server, etcd-server and inspircd, for some eight minutes
 	@$(MEASURE) -- bench peers $(WORKLOADS) $(OPTIONS)
