@@ -16,6 +16,7 @@ use super::{complain, password, warn};
 use crate::client::address_login::user_of_address;
 use crate::client::discovery::discover;
 pub(super) use crate::client::servers::Servers;
+pub(super) use crate::client::status_query::NO_ROOM;
 use crate::client::{ChatClient, ClientSettings, Operator, fetch_status_of_room};
 use crate::config;
 use crate::domain::ClusterName;
@@ -30,8 +31,6 @@ use crate::system::threads::Threads;
 /// Why a client does not send its password to a server that it found by discovery.
 const NAMED_ONLY: &str = "a password is sent only to a server that you name";
 
-/// A name that no room can have, so the status of this room is short.
-pub(super) const NO_ROOM: &str = "\n";
 /// How long a command waits to learn the servers' version.
 const VERSION_WAIT: Duration = Duration::from_secs(2);
 

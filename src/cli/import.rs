@@ -165,9 +165,8 @@ pub(super) fn run(args: &ImportArgs) -> Result<Outcome, StartError> {
             .open(path)
             .map_err(unwritten)?;
         writeln!(file, "user,email,link").map_err(unwritten)?;
-        let mut page = args.page_url.clone();
+        let (mut page, mut operator) = (args.page_url.clone(), operator(&args.connect));
         for (name, email) in &waiting {
-            let mut operator = operator(&args.connect);
             let link = user::invite(name, &servers, &mut operator, &mut page);
             let link = link.map_err(|error| failure(&error, &operator, "user list"))?;
             writeln!(file, "{name},{},{link}", cell(email)).map_err(unwritten)?;
@@ -211,10 +210,10 @@ fn announce_invitations(args: &ImportArgs, waiting: &[(Name, String)]) {
 }
 
 fn mail_all(servers: &Servers, waiting: &[(Name, String)]) -> Result<(), StartError> {
-    let mut count = 0;
+    let (mut count, mut operator) = (0, crate::client::Operator::default());
     for (name, email) in waiting {
         if let Ok(email) = Email::parse(email) {
-            user::mail::invite(servers, name, email)?;
+            user::mail::invite(servers, &mut operator, name, email)?;
             count += 1;
         } else {
             say!(

@@ -27,7 +27,7 @@ pub(super) fn results(
         Ok(page) => page,
         Err(error) => return notice(&format!("not searched: {}", error.reason)),
     };
-    let SearchPage { messages, marks, next, incomplete, similar } = page;
+    let SearchPage { messages, marks, next, incomplete, similar, .. } = page;
     let (query, count) = (&found.asked.query, messages.len() as u64);
     let noun =
         if found.asked.before.is_some() && similar.is_empty() { "older result" } else { "result" };

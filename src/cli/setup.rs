@@ -20,7 +20,7 @@ use super::user::{INVITATION_MS, SEND_LINK};
 use super::{Outcome, compose, page_link, warn};
 use crate::client::explain::RECOVER_FROM_BACKUPS;
 use crate::client::status_query::ask;
-use crate::client::status_query::{list_accounts, refused};
+use crate::client::status_query::refused;
 use crate::client::{Operator, QueryError, fetch_status};
 use crate::config::given::Given;
 use crate::config::key_file::{given_key, random_key};
@@ -385,8 +385,10 @@ fn invite_admin(own: &Servers, name: &Name) -> Result<(), StartError> {
     // A further site may not have copied the accounts yet.
     let status = patiently(|| own.ask(|address, tls| fetch_status(address, "", tls)))?;
     let is_first_site = status.operation.sites.is_none_or(|sites| sites.name == sites.first);
-    let request = match &patiently(|| own.ask(|address, tls| list_accounts(address, None, tls)))?
-        .accounts[..]
+    let request = match &patiently(|| {
+        own.ask(|address, tls| Operator::default().list_accounts(address, None, tls))
+    })?
+    .accounts[..]
     {
         [] if is_first_site => AccountContent::Add { name: name.clone(), role: Role::Admin, login },
         [only]

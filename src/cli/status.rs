@@ -8,11 +8,13 @@ use super::connect::{NO_ROOM, Servers, warn_if_older};
 use super::output::{json_line, say, show};
 use super::render::{columns, counted, local};
 use crate::client::explain::upgrade;
-use crate::client::{QueryError, fetch_status, fetch_status_of_room};
+use crate::client::{Operator, QueryError, fetch_status_of_room};
 use crate::domain::visible::visible;
 use crate::domain::{NodeId, UserId};
 use crate::error::StartError;
 use crate::network::tls::ClientTls;
+use crate::protocol::Request;
+use crate::protocol::content::StatusRequest;
 use crate::protocol::content::operation::Operation;
 use crate::protocol::content::sites::{LinkStatus, SitesStatus};
 use crate::protocol::content::{
@@ -54,10 +56,14 @@ fn with_all_rooms(
     after: &str,
     tls: Option<&ClientTls>,
 ) -> Result<ClusterStatus, QueryError> {
-    let mut status = fetch_status(address, after, tls)?;
+    let mut operator = Operator::default();
+    let mut page_after = |after: String| -> Result<ClusterStatus, QueryError> {
+        operator.ask(address, Request::Status(StatusRequest { after: Some(after) }).into(), tls)
+    };
+    let mut status = page_after(after.into())?;
     for _ in 1..PAGES_MAX {
         let Some(after) = status.next.take() else { break };
-        let page = fetch_status(address, &after, tls)?;
+        let page = page_after(after)?;
         status.rooms.extend(page.rooms);
         status.next = page.next;
     }

@@ -20,7 +20,7 @@ use super::output::{json_line, note, show};
 use super::page_link::page_at;
 use super::render::{columns, local};
 use super::{Outcome, names, page_link, text_of, warn};
-use crate::client::status_query::{list_accounts, restricted, set_display_name};
+use crate::client::status_query::{restricted, set_display_name};
 use crate::client::{ChatClient, QueryError, fetch_status};
 use crate::domain::ids::Name;
 use crate::domain::input::name::{has_uncertain_reading, new_user};
@@ -126,7 +126,7 @@ pub(crate) fn manage(args: UserOptions) -> Result<Outcome, StartError> {
     if let Some(email) = args.mail
         && let AccountContent::Add { name, .. } | AccountContent::Reset { name, .. } = &request
     {
-        mail::invite(&servers, name, email)?;
+        mail::invite(&servers, &mut operator(&args.connect), name, email)?;
         note!("The servers mail the invitation. If that fails, roundtable explain says why.");
     } else if let Some((token, about)) = &token {
         let page = || args.page_url.unwrap_or_else(|| page_at(&asked, servers.tls.as_ref()));
@@ -224,9 +224,10 @@ fn name_account(naming: Option<Naming>, warning: Option<String>, servers: &Serve
 
 /// All accounts and webhooks.
 fn accounts(servers: &Servers) -> Result<Listed, QueryError> {
-    let mut all = Listed::default();
+    let (mut all, mut operator) = (Listed::default(), crate::client::Operator::default());
     loop {
-        let page = servers.ask(|address, tls| list_accounts(address, all.next.clone(), tls))?;
+        let page =
+            servers.ask(|address, tls| operator.list_accounts(address, all.next.clone(), tls))?;
         all.accounts.extend(page.accounts);
         all.webhooks.extend(page.webhooks);
         all.restricted.extend(page.restricted);

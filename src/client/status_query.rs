@@ -1,6 +1,7 @@
 //! Requests to a server without joining it: the status of the cluster, its members, and its accounts.
 
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::keeper::is_local;
@@ -23,6 +24,9 @@ use crate::system::threads::Threads;
 const OUTDATED_MAX: usize = 50;
 /// How long a server may take to answer.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// A name that no room can have, so the status of this room is short.
+pub(crate) const NO_ROOM: &str = "\n";
 
 /// Why a request was not answered.
 #[derive(Debug, thiserror::Error)]
@@ -74,15 +78,6 @@ pub fn fetch_status_of_room(
     ask(address, &question, tls)
 }
 
-/// Asks the server at `address` for the accounts `after` a name, with their webhooks.
-pub(crate) fn list_accounts(
-    address: &str,
-    after: Option<Name>,
-    tls: Option<&ClientTls>,
-) -> Result<Listed, QueryError> {
-    ask(address, &account_request(AccountContent::List { after }.into()), tls)
-}
-
 /// Asks the server at `address` to set the display name of an account, as an operator. Doing so twice does no harm.
 pub(crate) fn set_display_name(
     address: &str,
@@ -92,13 +87,17 @@ pub(crate) fn set_display_name(
     ask(address, &Request::Person(naming.clone()).with_id("person"), tls)
 }
 
-/// The tries of one command of an operator, at one server or several. Its change is made at most once.
+/// The requests of one command of an operator, at one server or several. They share a connection, and each change is made at most once.
 #[derive(Debug, Default)]
 pub struct Operator {
     /// The only cluster that may be changed, if the operator has named one.
     cluster: Option<ClusterName>,
     /// The position of the first try that may have made the change. All later tries keep it, so they are refused if it did.
     unanswered: Option<Position>,
+    /// The connection of the last request, if that was answered.
+    kept: Option<Line>,
+    /// The number of requests. Each has its own id: a server may append an entry twice, and would take the copy for that of the next request.
+    requests: u64,
 }
 
 impl Operator {
@@ -142,8 +141,39 @@ impl Operator {
         let AccountContent::List { after } = request else {
             return self.change_account(address, request.clone().into(), tls);
         };
-        let Listed { accounts, next, .. } = list_accounts(address, after.clone(), tls)?;
+        let Listed { accounts, next, .. } = self.list_accounts(address, after.clone(), tls)?;
         Ok(AccountContent::Listed { accounts, next })
+    }
+
+    /// Asks the server at `address` for the accounts `after` a name, with their webhooks.
+    pub(crate) fn list_accounts(
+        &mut self,
+        address: &str,
+        after: Option<Name>,
+        tls: Option<&ClientTls>,
+    ) -> Result<Listed, QueryError> {
+        self.ask(address, account_request(AccountContent::List { after }.into()), tls)
+    }
+
+    /// Sends `question`, and waits for its answer.
+    pub(crate) fn ask<T: FromEvent>(
+        &mut self,
+        address: &str,
+        question: Message<Request>,
+        tls: Option<&ClientTls>,
+    ) -> Result<T, QueryError> {
+        let (line, question) = (self.take_line(address, tls)?, self.numbered(question));
+        exchange(&line.conn, &question).inspect(|_| self.kept = Some(line))
+    }
+
+    fn numbered(&mut self, question: Message<Request>) -> Message<Request> {
+        self.requests += 1;
+        question.with_id(format!("operator-{}", self.requests))
+    }
+
+    fn take_line(&mut self, address: &str, tls: Option<&ClientTls>) -> io::Result<Line> {
+        let kept = self.kept.take().filter(|line| line.address == address);
+        kept.map_or_else(|| Line::open(address, tls), Ok)
     }
 
     /// [`accounts`](Self::accounts) for a second factor.
@@ -153,7 +183,7 @@ impl Operator {
         request: &LoginRequest,
         tls: Option<&ClientTls>,
     ) -> Result<LoginAnswer, QueryError> {
-        self.change(address, Request::Login(request.clone()).with_id("login"), tls)
+        self.change(address, Request::Login(request.clone()).into(), tls)
     }
 
     /// [`accounts`](Self::accounts) for a change, which may add a webhook or restrict a guest.
@@ -170,13 +200,17 @@ impl Operator {
     fn change<T: FromEvent>(
         &mut self,
         address: &str,
-        mut question: Message<Request>,
+        question: Message<Request>,
         tls: Option<&ClientTls>,
     ) -> Result<T, QueryError> {
-        let mut tries = 0;
+        let (mut question, mut tries) = (self.numbered(question), 0);
         loop {
             tries += 1;
-            let answer = connected(address, tls, |conn| self.try_change(conn, &mut question));
+            let line = self.take_line(address, tls)?;
+            let answer = self.try_change(&line.conn, &mut question);
+            if answer.is_ok() {
+                (self.kept, self.unanswered) = (Some(line), None);
+            }
             let is_outdated =
                 answer.as_ref().is_err_and(|error| error.cause() == Some(Cause::Outdated));
             if is_outdated && self.is_in_doubt() {
@@ -196,7 +230,7 @@ impl Operator {
         conn: &TCPConnection,
         question: &mut Message<Request>,
     ) -> Result<T, QueryError> {
-        let status: ClusterStatus = exchange(conn, &status_request())?;
+        let status: ClusterStatus = exchange(conn, &status_request().in_room(NO_ROOM))?;
         if let Some(wanted) = self.cluster.as_ref().filter(|wanted| **wanted != status.cluster) {
             let reason =
                 format!("this server is in the cluster {}, not in {wanted}", status.cluster);
@@ -228,7 +262,7 @@ pub(crate) fn restricted(change: AccountContent) -> AccountEntry {
 }
 
 fn account_request(entry: AccountEntry) -> Message<Request> {
-    Request::Account(entry.into()).with_id("account")
+    Request::Account(entry.into()).into()
 }
 
 /// Asks for the status of the cluster.
@@ -251,17 +285,35 @@ pub(crate) fn connected<T>(
     tls: Option<&ClientTls>,
     talk: impl FnOnce(&TCPConnection) -> Result<T, QueryError>,
 ) -> Result<T, QueryError> {
-    let threads = Threads::new("ask");
-    let mut settings = ConnectionSettings::new("ask");
-    settings.tls.dials = tls.cloned();
-    let manager = ConnectionManager::new(settings, threads.clone());
-    let conn = manager.connect_to_address(address)?;
-    conn.set_read_timeout(Some(ANSWER_TIMEOUT))?;
-    let answer = talk(&conn);
-    conn.close();
-    manager.forget(conn.id());
-    threads.stop();
-    answer
+    talk(&Line::open(address, tls)?.conn)
+}
+
+/// A connection to one server, which is closed when it is dropped.
+#[derive(Debug)]
+struct Line {
+    address: String,
+    threads: Threads,
+    manager: ConnectionManager,
+    conn: Arc<TCPConnection>,
+}
+
+impl Line {
+    fn open(address: &str, tls: Option<&ClientTls>) -> io::Result<Self> {
+        let (threads, mut settings) = (Threads::new("ask"), ConnectionSettings::new("ask"));
+        settings.tls.dials = tls.cloned();
+        let manager = ConnectionManager::new(settings, threads.clone());
+        let conn = manager.connect_to_address(address)?;
+        conn.set_read_timeout(Some(ANSWER_TIMEOUT))?;
+        Ok(Self { address: address.into(), threads, manager, conn })
+    }
+}
+
+impl Drop for Line {
+    fn drop(&mut self) {
+        self.conn.close();
+        self.manager.forget(self.conn.id());
+        self.threads.stop();
+    }
 }
 
 /// Sends `question` and waits for its answer. The server's refusal is an error.

@@ -104,7 +104,12 @@ pub(crate) fn pieces(mut text: &str) -> impl Iterator<Item = (Format, &str)> {
 /// `text` without its codes, and [without those of terminals](without_ansi).
 pub(crate) fn unformatted(text: &str) -> Cow<'_, str> {
     let text = without_ansi(text);
-    if text.contains(is_code) { pieces(&text).map(|(_, piece)| piece).collect() } else { text }
+    // Most texts have no control character, and the minimum is found many bytes at a time.
+    if text.bytes().fold(u8::MAX, u8::min) < b' ' && text.contains(is_code) {
+        pieces(&text).map(|(_, piece)| piece).collect()
+    } else {
+        text
+    }
 }
 
 /// What follows the code of a terminal that `text` begins with: a style, or the "clear the rest of the line" that tools add to it.

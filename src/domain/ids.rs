@@ -29,6 +29,8 @@ pub(crate) use old::{Named, renewed_id};
 
 /// The room in which the page and the terminal begin. Every chat has it, although it is stored only from its first member or message on.
 pub(crate) const LOBBY: &str = "lobby";
+/// The id of each conversation of three or more people begins with this.
+pub(crate) const GROUP_PREFIX: &str = "group-";
 
 /// Longest name of a node, a room or a user, in characters.
 pub(crate) const NAME_CHARS_MAX: usize = 64;

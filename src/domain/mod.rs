@@ -16,6 +16,7 @@ pub(crate) mod email;
 pub(crate) mod emoji;
 pub(crate) mod excluded;
 pub(crate) mod formatting;
+pub(crate) mod fragments;
 pub(crate) mod host_name;
 pub(crate) mod keyed_id;
 pub(crate) mod letters;

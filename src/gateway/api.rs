@@ -29,7 +29,7 @@ use super::web::body::Body;
 use super::web::request::{Head, Method};
 use super::web::response::Response;
 use super::web::transfer::{self, Download, Files};
-use super::web::{Access, REQUEST_TIMEOUT};
+use super::web::{Access, Answered, REQUEST_TIMEOUT};
 use crate::domain::ids::{Name, Named};
 use crate::domain::{RoomId, Token, TokenId, UserId};
 use crate::gateway::slack_text::{Imported, SlackId};
@@ -102,6 +102,9 @@ pub(crate) trait Server {
     /// Whether `user` is a member of `room`. The caller must have checked that its bot may see the room and the user.
     fn is_member(&self, user: &str, room: &str) -> bool;
 
+    /// The rooms of which `user` is a member. The caller must check that its bot may see each one.
+    fn rooms_of(&self, user: &str) -> BTreeSet<RoomId>;
+
     /// The title of `room`, which may be empty, and whether it is private. The caller must have checked that its bot may see the room.
     fn title_of(&self, room: &str) -> (String, bool);
 
@@ -172,16 +175,16 @@ pub(super) fn has(path: &str) -> bool {
     ["/api/", webhook::PREFIX, STOP_PATH].iter().any(|it| path.starts_with(it))
 }
 
-/// Answers `head`. There is no `client` if the design has no accounts. Returns whether another request may follow.
+/// Answers `head`. There is no `client` if the design has no accounts.
 pub(super) fn serve(
     conn: &TCPConnection,
     head: &Head,
     body: &mut Body,
     access: Access,
-    client: Option<&mut Client>,
-) -> io::Result<bool> {
+    mut client: Option<&mut Client>,
+) -> io::Result<Answered> {
     conn.end_turn();
-    let answer = match client {
+    let answer = match client.as_deref_mut() {
         _ if access == Access::Certificate => {
             Err(ApiError::new("TLS_NEEDED", "this server accepts only encrypted connections"))
         }
@@ -193,16 +196,18 @@ pub(super) fn serve(
     };
     // The next request of a proxy may be that of another address.
     let goes_on = head.goes_on_after_body && body.is_over() && !head.is_proxied;
+    let is_of_stranger = !client.is_some_and(|client| std::mem::take(&mut client.has_paid));
+    let answered = Answered { goes_on, is_of_stranger };
     let response = match answer {
         Ok(Answer::Whole(response)) => response,
         Ok(Answer::File(download)) => {
-            return transfer::send(conn, head, download, goes_on).map(|()| goes_on);
+            return transfer::send(conn, head, download, goes_on).map(|()| answered);
         }
-        Ok(Answer::Streamed) => return Ok(false),
+        Ok(Answer::Streamed) => return Ok(Answered { goes_on: false, ..answered }),
         Err(error) => error.to_response(),
     };
     let bytes = response.to_bytes(head.request.method == Method::Head, goes_on);
-    conn.write_raw(&bytes, REQUEST_TIMEOUT).map(|()| goes_on)
+    conn.write_raw(&bytes, REQUEST_TIMEOUT).map(|()| answered)
 }
 
 /// The parameters that a request may have in its query. A mistyped one could change where a message goes.

@@ -58,7 +58,7 @@ use response::{NO_UPGRADE, Response};
 
 /// The time limit for receiving a request, and for sending an answer.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-/// The least time between two answers, over all connections.
+/// The least time between two answers to strangers, over all connections.
 const TURN: Duration = Duration::from_micros(500);
 
 /// The maximum age of the cached status. So even many requests cannot keep the node busy.
@@ -83,6 +83,15 @@ pub(crate) enum Served {
     Messages,
     /// As a WebSocket with the lines of an IRC client.
     Irc,
+}
+
+/// How a request with a token or a ticket has ended.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Answered {
+    /// Whether another request may follow.
+    pub(super) goes_on: bool,
+    /// Whether no session stands behind it. A session pays for its requests with [its share](crate::server::core::limits).
+    pub(super) is_of_stranger: bool,
 }
 
 /// What a connection may ask for.
@@ -113,7 +122,7 @@ pub(crate) struct WebGateway {
     warnings: Warnings,
     seats: Seats,
     status: Mutex<Option<(Instant, Arc<ClusterStatus>)>>,
-    /// When the last request was answered, or will be.
+    /// When the last request of a stranger was answered, or will be.
     last_turn: Mutex<Option<Instant>>,
 }
 
@@ -176,14 +185,16 @@ impl WebGateway {
         let mut client = server.map(|server| api::Client::new(conn, server, &self.seats));
         loop {
             let Some(head) = receive(conn)? else { return Ok(Served::Closed) };
-            // This is short: only the few readers that may compute get here.
-            std::thread::sleep(self.take_turn(Instant::now()));
             let mut body = head.as_ref().ok().map(|head| Body::of(conn, head));
             if let (Ok(head), Some(body)) = (&head, &mut body)
-                && let Some(goes_on) =
+                && let Some(served) =
                     self.serve_programs(conn, (head, body), access, client.as_mut())
             {
-                if goes_on? {
+                let Answered { goes_on, is_of_stranger } = served?;
+                if is_of_stranger {
+                    self.wait_for_turn();
+                }
+                if goes_on {
                     continue;
                 }
                 // The account's session is not needed for the wait.
@@ -191,6 +202,7 @@ impl WebGateway {
                 body.discard();
                 return Ok(Served::Closed);
             }
+            self.wait_for_turn();
             let request = head.as_ref().ok().map(|head| &head.request);
             let is_trace = request.is_some_and(|request| request.path == TRACE_PATH);
             let irc_protocol = request.and_then(|it| it.irc_protocol).filter(|_| !is_trace);
@@ -226,14 +238,14 @@ impl WebGateway {
         }
     }
 
-    /// Answers `head` if it has its own proof: a token, or the path of a file. Returns whether another request may follow.
+    /// Answers `head` if it has its own proof: a token, or the path of a file.
     fn serve_programs(
         &self,
         conn: &TCPConnection,
         (head, body): (&Head, &mut Body),
         access: Access,
         client: Option<&mut api::Client>,
-    ) -> Option<io::Result<bool>> {
+    ) -> Option<io::Result<Answered>> {
         let path = &head.request.path;
         if api::has(path) && access != Access::Irc {
             self.find_client(conn, head);
@@ -241,14 +253,19 @@ impl WebGateway {
         }
         if head.wants_web_socket && conn.is_translated() {
             // A proxy has reused a connection of the API. It tries again on a new one.
-            return Some(Ok(false));
+            return Some(Ok(Answered { goes_on: false, is_of_stranger: true }));
         }
         let client =
             client.filter(|_| access == Access::Everything && path.starts_with("/files/"))?;
         Some(transfer::serve(conn, head, body, client.server.files()))
     }
 
-    /// How long a request has to wait. Anybody can send thousands at once, and side by side they would leave no processor time for
+    /// Lets the request of a stranger wait. This is short: only the few readers that may compute get here.
+    fn wait_for_turn(&self) {
+        std::thread::sleep(self.take_turn(Instant::now()));
+    }
+
+    /// How long it has to wait. Anybody can send thousands at once, and side by side they would leave no processor time for
     /// heartbeats.
     fn take_turn(&self, now: Instant) -> Duration {
         let mut last = self.last_turn.lock();
@@ -427,13 +444,15 @@ fn receive(conn: &TCPConnection) -> io::Result<Option<Result<Head, Fault>>> {
     let (deadline, is_encrypted) = (Instant::now() + REQUEST_TIMEOUT, conn.is_encrypted());
     let received = conn.receive_raw(|bytes| {
         let rest = deadline.saturating_duration_since(Instant::now());
-        // If this fails, the read fails, too.
-        let _ = conn.set_read_timeout(Some(rest.max(Duration::from_millis(1))));
         let with_tls = |mut head: Head| {
             head.is_encrypted = is_encrypted;
             head
         };
         let parsed = Head::parse(bytes).map(|(head, length)| (Some(head.map(with_tls)), length));
+        if parsed.is_none() {
+            // If this fails, the read fails, too.
+            let _ = conn.set_read_timeout(Some(rest.max(Duration::from_millis(1))));
+        }
         parsed.or(rest.is_zero().then_some((None, 0)))
     });
     match received {

@@ -43,7 +43,7 @@ pub(super) fn send_all(sender: &mut Sender) -> Result<(), ImportError> {
                     let mut copy = tempfile::tempfile().map_err(spool_fault)?;
                     copy.write_all(&bytes).map_err(spool_fault)?;
                     let upload = Upload { name: name.clone(), size, ..Upload::default() };
-                    let file = link.upload(&Name::resembling(EMOJI_UPLOADER), upload, &copy)?;
+                    let file = link.upload(&Name::resembling(EMOJI_UPLOADER), upload, copy)?;
                     link.push(ImportItem::Emoji(name.clone(), file))?;
                 }
                 plan.emoji.insert(name);

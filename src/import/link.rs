@@ -2,10 +2,13 @@
 
 #![expect(clippy::disallowed_methods, reason = "it waits for real servers")]
 
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{ErrorKind, Seek};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+
+use crossbeam_channel::{Receiver, bounded};
 
 use super::records::ImportError;
 use crate::client::QueryError;
@@ -25,6 +28,12 @@ use crate::system::threads::Threads;
 
 /// A request is sent once its items have this many bytes. With the largest item it stays below the limit of a frame.
 const BATCH_BYTES: usize = 256 * 1024;
+/// The most files that are sent at once.
+const TRANSFERS_MAX: usize = 8;
+/// The items are also sent once their files count this many bytes, so that an interrupted import has little to repeat.
+const FILES_BYTES: u64 = 64 << 20;
+/// What a file counts at least.
+const FILE_BYTES_LEAST: u64 = 1 << 20;
 /// How long a server may be silent. One that finds no majority says so sooner.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a file may take to reach a majority.
@@ -52,6 +61,29 @@ pub(crate) struct Link {
     requests: u64,
     /// The items that are not sent yet, and their size in bytes.
     batch: (Vec<ImportItem>, usize),
+    /// The files that are being sent, each with the outcome of its first try. The items wait for them.
+    transfers: VecDeque<(Arc<Transfer>, Receiver<Result<(), QueryError>>)>,
+    /// What the files of the items count, in bytes.
+    files_bytes: u64,
+}
+
+/// The bytes of a file, and the path that is reserved for them.
+struct Transfer {
+    path: String,
+    size: u64,
+    bytes: File,
+}
+
+impl Transfer {
+    /// Returns when a majority has the file.
+    fn send(&self, address: &str, tls: Option<&ClientTls>) -> Result<(), QueryError> {
+        connected(address, tls, |conn| {
+            let mut bytes = &self.bytes;
+            bytes.rewind()?;
+            transfer::put(conn, address, &self.path, &mut bytes, self.size)?;
+            Ok(transfer::answer(conn, STORE_TIMEOUT).map(drop)?)
+        })
+    }
 }
 
 impl Link {
@@ -75,6 +107,8 @@ impl Link {
             has_answered: false,
             requests: 0,
             batch: (Vec::new(), 0),
+            transfers: VecDeque::new(),
+            files_bytes: 0,
         }
     }
 
@@ -112,13 +146,17 @@ impl Link {
         }
         self.batch.1 += serde_json::to_vec(&items).map_err(unexpected)?.len();
         self.batch.0.extend(items);
-        let is_full = self.batch.1 >= BATCH_BYTES || self.batch.0.len() >= Import::ITEMS_MAX;
+        let is_full = self.batch.1 >= BATCH_BYTES
+            || self.batch.0.len() >= Import::ITEMS_MAX
+            || self.files_bytes >= FILES_BYTES;
         if is_full { self.flush() } else { Ok(()) }
     }
 
     /// Returns when all items are committed.
     pub(super) fn flush(&mut self) -> Result<(), ImportError> {
+        self.await_transfers(0)?;
         let (items, _) = std::mem::take(&mut self.batch);
+        self.files_bytes = 0;
         self.ask(Import { items, ..Import::default() })
     }
 
@@ -178,29 +216,46 @@ impl Link {
         self.ask(Import { find: Some((source, key)), ..Import::default() })
     }
 
-    /// Stores `bytes` on a majority, as a file of the account `by`. Returns its number.
+    /// Begins to store `bytes` on a majority, as a file of the account `by`. Returns its number. Later items are sent when it is stored.
     pub(super) fn upload(
         &mut self,
         by: &Name,
         upload: Upload,
-        mut bytes: &File,
+        bytes: File,
     ) -> Result<Index, ImportError> {
-        let (size, (mut items, _)) = (upload.size, std::mem::take(&mut self.batch));
-        // The answer is about the last item.
-        items.push(ImportItem::File(by.clone(), upload));
+        if self.batch.0.iter().any(|item| matches!(item, ImportItem::Person(_))) {
+            self.flush()?;
+        }
+        self.await_transfers(TRANSFERS_MAX - 1)?;
+        let (size, items) = (upload.size, vec![ImportItem::File(by.clone(), upload)]);
         let reserved: Option<FilePath> = self.ask(Import { items, ..Import::default() })?;
         let FilePath { file, path } =
             reserved.ok_or_else(|| unexpected("it has no path for the file"))?;
-        self.at_any_server(|link| {
-            // This checks the server.
-            link.connection()?;
-            let address = &link.addresses[0];
-            connected(address, link.tls.as_ref(), |conn| {
-                bytes.rewind()?;
-                transfer::put(conn, address, &path, &mut bytes, size)?;
-                Ok(transfer::answer(conn, STORE_TIMEOUT).map(|_| file)?)
-            })
-        })
+        let (transfer, (report, outcome)) = (Arc::new(Transfer { path, size, bytes }), bounded(1));
+        let (sent, address, tls) = (transfer.clone(), self.addresses[0].clone(), self.tls.clone());
+        // Without a thread, the first try counts as failed.
+        let _ = self
+            .threads
+            .spawn("upload", move || _ = report.send(sent.send(&address, tls.as_ref())));
+        self.transfers.push_back((transfer, outcome));
+        self.files_bytes += size.max(FILE_BYTES_LEAST);
+        Ok(file)
+    }
+
+    /// Waits until at most `left` files are being sent. Repeats those whose first try has failed.
+    fn await_transfers(&mut self, left: usize) -> Result<(), ImportError> {
+        while self.transfers.len() > left
+            && let Some((transfer, outcome)) = self.transfers.pop_front()
+        {
+            if !matches!(outcome.recv(), Ok(Ok(()))) {
+                self.at_any_server(|link| {
+                    // This checks the server.
+                    link.connection()?;
+                    transfer.send(&link.addresses[0], link.tls.as_ref())
+                })?;
+            }
+        }
+        Ok(())
     }
 
     fn ask<T: FromEvent>(&mut self, import: Import) -> Result<T, ImportError> {

@@ -349,7 +349,7 @@ impl Sender<'_> {
         report.added.files += 1;
         let upload = Upload { name, size, ..Upload::default() };
         let Some(link) = &mut self.link else { return Ok(Uploaded::As(0)) };
-        link.upload(by, upload, &copy).map(Uploaded::As)
+        link.upload(by, upload, copy).map(Uploaded::As)
     }
 }
 

@@ -211,11 +211,11 @@ impl TCPConnection {
         self.outgoing.queue(frame, self.framing());
     }
 
-    /// The same for `event`, which a translator gets as it is. Returns its size as JSON, in bytes.
+    /// The same for `event`, which a translator gets as it is. Returns about its size as JSON, in bytes.
     pub(crate) fn queue_event(&self, event: Message<Event>) -> usize {
         if self.is_translated() {
             log::trace!("{} to {}: {event:?}", self.id, self.peer);
-            let bytes = ENVELOPE_BYTES + event.content.bytes();
+            let bytes = ENVELOPE_BYTES + event.content.approximate_bytes();
             self.outgoing.translate(event, self.framing());
             return bytes;
         }

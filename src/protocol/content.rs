@@ -70,7 +70,8 @@ pub use account::{AccessChange, AccountContent, NewLogin, NewToken, Role};
 pub(crate) use account::{AccountStatus, TokenStatus};
 pub use account_rooms::{Create, Follow, Invite, ReadThread};
 pub(crate) use account_rooms::{
-    InboxItem, InboxPage, InboxRequest, ListedRoom, Notify, Reason, RoomList, UnreadThread,
+    InboxItem, InboxPage, InboxRequest, ListedRoom, Notify, Reason, RoomList, RoomsRequest,
+    UnreadThread,
 };
 pub(crate) use chat_store::is_authenticated;
 pub use chat_store::{Connection, Deletion, HistoryPage, Registration, StorageStatus};
@@ -78,7 +79,7 @@ pub(crate) use chat_store::{HistoryRequest, HistoryStart, RoomStatistics, Statis
 pub(crate) use cluster::{DiskMark, JoinAck, MembersContent};
 pub use cluster::{Join, Member, Members, OrderStatus, Release};
 pub use election::{Coordinator, ElectionContent, ElectionOk, Question, Side};
-pub(crate) use file::{FileHash, FileNumber, FilePath, SharedFile, media_of};
+pub(crate) use file::{FileHash, FileKind, FileNumber, FilePath, SharedFile, media_of};
 pub use file::{FileSynced, Upload};
 pub use held_back::HeldBack;
 pub(crate) use limits::{Limit, Limits};
@@ -101,8 +102,10 @@ pub use rule::Rule;
 pub(crate) use rule::{RULE_BYTES_MAX, matches_mask};
 pub use search::SearchPage;
 pub(crate) use search::SearchRequest;
+pub(crate) use search::{FileListing, ListedFiles};
 pub use status::ClusterStatus;
 pub(crate) use status::PushStatus;
+pub(crate) use status::StatsRequest;
 pub(in crate::protocol) use status::is_zero;
 pub(crate) use status::{Lateness, LoginStatus, OldestVersion, ServersChanged, StatusRequest};
 pub use status::{Liveness, RoomStatus, ServerStatus, TimeState};

@@ -217,6 +217,27 @@ pub enum Event {
     Plan(PlanAnswer),
 }
 
+impl Event {
+    /// The messages of a page of a room's history, of a thread or of a list of marks.
+    pub(crate) fn messages(&self) -> &[super::Message] {
+        match self {
+            Self::History(page) | Self::Thread(page) | Self::Marked(page) => &page.messages,
+            _ => &[],
+        }
+    }
+
+    /// About the length of its JSON, in bytes. The parts of a page are not serialised for this.
+    pub(crate) fn approximate_bytes(&self) -> usize {
+        let of_message =
+            |said: &super::Message| super::ENVELOPE_BYTES / 2 + said.content.text().len();
+        match (self, self.messages()) {
+            (Self::Update(_), _) => 0,
+            (_, []) => self.bytes(),
+            (_, messages) => messages.iter().map(of_message).sum(),
+        }
+    }
+}
+
 impl Body for Event {
     fn type_name(&self) -> &'static str {
         self.into()

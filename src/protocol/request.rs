@@ -39,6 +39,7 @@ use super::sites::orders;
 use super::sites::packets::SitePacket;
 use super::{Body, Message, Post, Refusal};
 use crate::domain::RoomId;
+use crate::protocol::content::{RoomsRequest, StatsRequest};
 
 /// A request. Its `type` is the name of the variant, unless the variant shares that of another one.
 #[derive(Clone, Serialize, IntoStaticStr, VariantNames)]
@@ -156,7 +157,7 @@ pub enum Request {
     /// Asks for the card of a link.
     LinkPreview(PreviewRequest),
     /// Asks for the account's list of rooms.
-    Rooms(StatusRequest),
+    Rooms(RoomsRequest),
     /// Asks for the rooms that the account may know.
     Directory(Listing),
     /// Asks for the members of a room, or looks for people.
@@ -172,7 +173,7 @@ pub enum Request {
     /// Asks what some names, a text's mentions or a time mean.
     Resolve(ResolveRequest),
     /// Asks for statistics of the stored data.
-    Stats(#[serde(serialize_with = "unless_default")] StatusRequest),
+    Stats(#[serde(serialize_with = "unless_default")] StatsRequest),
     /// Asks for the state of the cluster.
     Status(#[serde(serialize_with = "unless_default")] StatusRequest),
     /// Asks for the live servers.

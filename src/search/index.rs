@@ -6,6 +6,7 @@
 //!   spans      latest time, languages     0: 14:05, English
 //!   rooms      how far each is indexed    3: lobby, up to 815, dropped up to 40
 //!   vocabulary and keys: each word once, to find the similar ones
+//!   files and file_counts: the files of the messages
 //!   about      one row: the [`Origin`], and since when words of deleted messages are in the file
 //! ```
 //!
@@ -26,7 +27,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use rusqlite::{Connection, ErrorCode, OpenFlags, Transaction, params};
+use rusqlite::{Connection, ErrorCode, OpenFlags, OptionalExtension, Transaction, params};
 use serde::{Deserialize, Serialize};
 
 use self::vocabulary::UsedWords;
@@ -35,9 +36,11 @@ use super::query::row_of;
 use super::words::words_of;
 use crate::domain::Index;
 use crate::protocol::Message;
+use crate::protocol::content::SharedFile;
 use crate::storage::files;
 
 mod candidates;
+mod file_list;
 mod loosened;
 mod reader;
 mod vocabulary;
@@ -50,7 +53,7 @@ const FILE: &str = "index.sqlite";
 /// The name of the copy that replaces it.
 const COPY: &str = "copy.sqlite";
 /// Increase it when the tables, the [words](super::words) or the stemmers change. An index of another version is built again.
-const VERSION: u32 = 6;
+const VERSION: u32 = 7;
 /// The number of log indexes in a span. Merging the lists of a frequent beginning in one takes about 10 ms.
 const SPAN: Index = 1 << 17;
 /// The free space that the index leaves to the log, in bytes.
@@ -63,6 +66,7 @@ const TABLES: &str = "
     CREATE VIRTUAL TABLE words USING fts5(
         row, content='', contentless_delete=1, tokenize=\"ascii tokenchars '@#+-_'\");
     INSERT INTO words (words, rank) VALUES ('hashsize', 4194304);
+    CREATE VIRTUAL TABLE terms USING fts5vocab(words, instance);
     CREATE TABLE messages (seq INTEGER PRIMARY KEY, room INTEGER NOT NULL, ms INTEGER NOT NULL);
     CREATE TABLE spans (number INTEGER PRIMARY KEY, latest INTEGER NOT NULL, hints INTEGER NOT NULL);
     CREATE TABLE rooms (id INTEGER PRIMARY KEY, name TEXT NOT NULL, up_to INTEGER NOT NULL, forgotten INTEGER NOT NULL);
@@ -141,6 +145,8 @@ pub(crate) struct Part {
     pub room_id: String,
     /// Its new messages, with their indexes.
     pub messages: Vec<(Index, Message)>,
+    /// The files of the new messages.
+    pub files: BTreeMap<Index, Vec<SharedFile>>,
     /// The messages that were edited, with their current texts.
     pub edited: BTreeMap<Index, Message>,
     /// The indexes of the messages that were deleted.
@@ -179,6 +185,7 @@ impl Writer {
             let change = writer.db.transaction()?;
             change.execute_batch(TABLES)?;
             change.execute_batch(vocabulary::TABLES)?;
+            change.execute_batch(file_list::TABLES)?;
             commit(change, &writer.about)?;
         } else {
             writer.load()?;
@@ -234,7 +241,7 @@ impl Writer {
         let change = self.db.transaction()?;
         let (mut messages, mut edited, mut dropped) = (Vec::new(), BTreeMap::new(), Vec::new());
         let mut note_room = change.prepare("REPLACE INTO rooms VALUES (?, ?, ?, ?)")?;
-        for Part { room_id, progress, messages: new, last, edited: anew, .. } in parts {
+        for Part { room_id, progress, messages: new, last, edited: anew, files, .. } in parts {
             let next_id = i64::try_from(self.rooms.len()).unwrap_or(i64::MAX);
             let unknown = (next_id, Progress::default());
             let (id, known) = self.rooms.entry(room_id.clone()).or_insert(unknown);
@@ -242,6 +249,9 @@ impl Writer {
             let forgotten = std::mem::replace(known, *progress).forgotten;
             if progress.forgotten > forgotten {
                 dropped.push((room_id, forgotten + 1..progress.forgotten + 1));
+            }
+            for (seq, msg) in new.iter().filter(|(seq, _)| files.contains_key(seq)) {
+                file_list::insert(&change, (*seq, *id, msg), &files[seq])?;
             }
             messages.extend(new.iter().map(|(seq, msg)| (*seq, *id, msg)));
             edited.extend(anew.iter().map(|(seq, msg)| (*seq, (*seq, *id, msg))));
@@ -264,6 +274,7 @@ impl Writer {
                 }
             }
         }
+        file_list::delete(&change, &deleted)?;
         if delete(&change, deleted)? || had_former {
             self.about.deleted_ms.get_or_insert(now_ms);
         }
@@ -321,6 +332,27 @@ fn spans(db: &Connection, range: Range<Index>) -> rusqlite::Result<Vec<Range<Ind
         end = range.start.max(last - last % SPAN);
         spans.push(end..last + 1);
     }
+}
+
+/// What follows `beginning` in the terms that have it, unless these are more than `most`.
+fn endings_of(
+    db: &Connection,
+    beginning: &str,
+    most: usize,
+) -> rusqlite::Result<Option<Vec<String>>> {
+    let mut first = db.prepare("SELECT term FROM terms WHERE term >= ? AND term <= ? LIMIT 1")?;
+    let (mut endings, mut from) = (Vec::new(), beginning.to_string());
+    let last = format!("{beginning}{}", char::MAX);
+    while let Some(term) =
+        first.query_row([&from, &last], |row| row.get::<_, String>(0)).optional()?
+    {
+        let Some(ending) = term.strip_prefix(beginning).filter(|_| endings.len() < most) else {
+            return Ok(None);
+        };
+        endings.push(ending.into());
+        from = term + "\u{1}";
+    }
+    Ok(Some(endings))
 }
 
 /// Whether more than `count` rows match `condition`.
@@ -430,6 +462,8 @@ pub(crate) fn check_usable(folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
+#[cfg(test)]
+mod file_list_tests;
 #[cfg(test)]
 mod rights_tests;
 #[cfg(test)]

@@ -33,8 +33,13 @@ fn other_spellings(name: &str) -> impl Iterator<Item = Vec<Word>> {
 }
 
 impl Mentioned {
-    /// Those of `people`, each a user name and a display name, whose words have the highest `score` above 0.
-    pub(super) fn among(people: &[(UserId, String)], score: impl Fn(&Word) -> usize) -> Self {
+    /// Those of `people`, each a user name and a display name, whose words have the highest `score` above 0. `people_with`
+    /// finds further people by the beginning of a word.
+    pub(super) fn among(
+        people: &[(UserId, String)],
+        score: impl Fn(&Word) -> usize,
+        people_with: impl Fn(&[&str]) -> Vec<(UserId, String)>,
+    ) -> Self {
         let names: Vec<_> = people.iter().map(|(_, name)| words(name)).collect();
         let score_of = |name: &[Word]| name.iter().map(&score).sum::<usize>();
         let fitting = people.iter().zip(&names).filter_map(|((user, name), plain)| {
@@ -50,8 +55,9 @@ impl Mentioned {
         let shown: BTreeMap<_, _> = best.into_iter().take(PEOPLE_MAX).collect();
         let starts: BTreeSet<_> =
             shown.keys().filter_map(|user| user.split(['-', '_']).next()).collect();
-        let rivals = people.iter().zip(&names).filter_map(|((user, name), words)| {
-            starts.contains(&*words.first()?.folded).then_some((user, name))
+        let rivals = people_with(&starts.iter().copied().collect::<Vec<_>>());
+        let rivals = rivals.iter().filter_map(|(user, name)| {
+            starts.contains(&*words(name).first()?.folded).then_some((user, name))
         });
         Self { rivals: ShownNames::of(rivals), shown }
     }

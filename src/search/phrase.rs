@@ -9,6 +9,9 @@ const JOINED_MAX: usize = 3;
 /// Whether the word number `at` of a phrase also matches a word that is written so. Only the search for similar hits says yes.
 pub(super) type IsSimilar<'a> = &'a dyn Fn(usize, &str) -> bool;
 
+/// What follows a beginning in the index's terms, if these are known to be few. FTS5 reads whole words lazily, but merges all rows of a beginning.
+pub(super) type Endings<'a> = &'a dyn Fn(&str) -> Option<Vec<String>>;
+
 /// Words that must follow each other. There is at least one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Phrase {
@@ -53,10 +56,18 @@ impl Phrase {
     }
 
     /// A row must have the phrase. Or it has the user name of a `mentioned` person, and each word is in the row or in such a person's name.
-    pub(super) fn condition(&self, tag: &str, mentioned: &Mentioned) -> String {
-        let term = |words: &[String], is_prefix| {
-            let star = if is_prefix { "*" } else { "" };
-            format!("\"{tag}{}\"{star}", words.join(&format!(" {tag}")))
+    pub(super) fn condition(&self, tag: &str, mentioned: &Mentioned, endings: Endings) -> String {
+        let term = |words: &[String], is_prefix: bool| {
+            let text = format!("{tag}{}", words.join(&format!(" {tag}")));
+            let last = words.last().filter(|_| is_prefix);
+            match last.map(|last| endings(&format!("{tag}{last}"))) {
+                Some(None) => format!("\"{text}\"*"),
+                Some(Some(all)) if !all.is_empty() => {
+                    let whole: Vec<_> = all.iter().map(|end| format!("\"{text}{end}\"")).collect();
+                    format!("({})", whole.join(" OR "))
+                }
+                _ => format!("\"{text}\""),
+            }
         };
         let users = |fits: &dyn Fn(&Word) -> bool| -> Vec<String> {
             mentioned.user_names(fits).map(|user| term(&user, false)).collect()

@@ -14,7 +14,7 @@ use jiff::civil::Date;
 use jiff::tz::{Offset, TimeZone};
 
 use super::mentioned::Mentioned;
-use super::phrase::{Phrase, joined};
+use super::phrase::{Endings, Phrase, joined};
 use super::words::{Word, glued, words, words_of};
 use crate::domain::UserId;
 use crate::domain::ids::{Name, conversation};
@@ -91,7 +91,7 @@ pub(crate) struct Query {
     word_count: usize,
     mentioned: Mentioned,
     /// One of them must be the sender, unless there are none.
-    senders: Vec<String>,
+    pub(super) senders: Vec<String>,
     /// The same for the room or conversation.
     pub(crate) rooms: Vec<String>,
     /// What it must [have](has).
@@ -196,10 +196,16 @@ impl Query {
         Ok(query)
     }
 
-    /// Makes it find the mentions of `people` by their display names, too. Each is a user name and a display name.
-    pub(crate) fn include_mentions(&mut self, people: &[(UserId, String)]) {
+    /// Makes it find the mentions of people by their display names, too. `people_with` returns the user names and display names of at
+    /// least those people whose display name has a word that begins like one of the given words.
+    pub(crate) fn include_mentions(
+        &mut self,
+        people_with: impl Fn(&[&str]) -> Vec<(UserId, String)>,
+    ) {
         let score = |word: &Word| self.phrases.iter().map(|phrase| phrase.score(word)).sum();
-        self.mentioned = Mentioned::among(people, score);
+        let words = self.phrases.iter().flat_map(|phrase| &phrase.words[..phrase.asked]);
+        let people = people_with(&words.map(String::as_str).collect::<Vec<_>>());
+        self.mentioned = Mentioned::among(&people, score, people_with);
     }
 
     fn add_phrase(&mut self, text: &str, may_be_open: bool) {
@@ -267,7 +273,13 @@ impl Query {
     /// What a [row](row_of) with this `tag` must match, in the language of FTS5. Empty if the query has only dates. The beginning of a word
     /// ends with `*`. The conditions of the phrases come first.
     pub(super) fn conditions(&self, tag: &str) -> Vec<String> {
-        let phrases = self.phrases.iter().map(|phrase| phrase.condition(tag, &self.mentioned));
+        self.conditions_with(tag, &|_| None)
+    }
+
+    /// The same with whole words for the beginnings whose `endings` are known.
+    pub(super) fn conditions_with(&self, tag: &str, endings: Endings) -> Vec<String> {
+        let phrases =
+            self.phrases.iter().map(|phrase| phrase.condition(tag, &self.mentioned, endings));
         let any = |sign: char, names: &[String]| {
             let names: Vec<String> =
                 names.iter().map(|name| format!("\"{tag}{sign}{name}\"")).collect();
@@ -492,7 +504,7 @@ fn start_of_day(text: &str, zone: &TimeZone) -> Option<u64> {
 #[cfg(any(test, fuzzing))]
 pub(crate) fn check(text: &str) {
     let Ok(mut query) = Query::parse(text, "alice", 0) else { return };
-    query.include_mentions(&[("a".into(), text.into())]);
+    query.include_mentions(|_| vec![("a".into(), text.into())]);
     let is_plain = |c: char| !c.is_ascii() || c.is_ascii_lowercase() || c.is_ascii_digit();
     let mut words = query.phrases.iter().flat_map(|phrase| &phrase.words);
     assert!(words.all(|word| !word.is_empty() && word.chars().all(is_plain)), "{query:?}");

@@ -14,7 +14,7 @@ use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::bots::BotCommands;
 use crate::protocol::content::{
     Follow, InboxItem, InboxPage, InboxRequest, ListedRoom, Notify, ReadPosition, ReadThread,
-    Reason, RoomList, StatusRequest,
+    Reason, RoomList, RoomsRequest,
 };
 use crate::protocol::{Message, Request};
 
@@ -130,7 +130,7 @@ impl Account {
         let mut requests: Vec<Message<Request>> =
             new.map(|room| follow(room, Follow::default())).collect();
         requests
-            .extend(self.listing.begins().then(|| Request::Rooms(StatusRequest::default()).into()));
+            .extend(self.listing.begins().then(|| Request::Rooms(RoomsRequest::default()).into()));
         requests
     }
 }
@@ -181,7 +181,7 @@ impl Window {
         let rooms = match self.account.listing.add(page.rooms, page.next) {
             Progress::Complete(rooms) => rooms,
             Progress::After(after) => {
-                let asked = StatusRequest { after: Some(after) };
+                let asked = RoomsRequest { after: Some(after), ..RoomsRequest::default() };
                 self.ask(Request::Rooms(asked));
                 return String::new();
             }

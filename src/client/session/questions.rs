@@ -13,7 +13,7 @@ use crate::domain::UserId;
 use crate::protocol::content::webhook::Listed;
 use crate::protocol::content::{
     AccountContent, ClusterStatus, Deletion, HistoryPage, HistoryRequest, HistoryStart, Position,
-    Rename, RoomStatus, StatusRequest,
+    Rename, RoomStatus, StatsRequest, StatusRequest,
 };
 use crate::protocol::{Code, Event, Message, Post, Request};
 
@@ -101,7 +101,7 @@ impl Session {
                 room,
                 Request::History(HistoryRequest { last: Some(count), ..HistoryRequest::default() }),
             ),
-            Question::Statistics => (String::new(), Request::Stats(all)),
+            Question::Statistics => (String::new(), Request::Stats(StatsRequest::default())),
             Question::Account(change) => (String::new(), Request::Account(Box::new(change.into()))),
             Question::Change(room, change) => (room, change.into_request()),
             Question::Members(room) => (room, Request::Status(all)),

@@ -75,7 +75,7 @@ pub(super) fn scan(
     mut shown: impl FnMut(&str) -> Option<usize>,
 ) -> Vec<Atom> {
     let (mut atoms, mut links_left) = (Vec::<Atom>::new(), LINKS_MAX);
-    for (at, first) in text.char_indices() {
+    for (at, first) in beginnings(text) {
         let done = atoms.last().map_or(0, |last| last.whole.end);
         if at < done {
             continue;
@@ -111,6 +111,18 @@ pub(super) fn scan(
         }
     }
     atoms
+}
+
+/// The places at which an atom may begin, and their characters.
+fn beginnings(text: &str) -> impl Iterator<Item = (usize, char)> {
+    let bytes = text.as_bytes();
+    // An address begins with one of these pairs of letters, and a wide `@` with the last byte.
+    let may_begin = move |at: &usize| {
+        let next = bytes.get(at + 1).map_or(0, |next| next | 0x20);
+        matches!((bytes[*at] | 0x20, next), (b'h', b't') | (b'm', b'a') | (b'w', b'w'))
+            | matches!(bytes[*at], b'`' | b'[' | b'@' | 0xef)
+    };
+    (0..bytes.len()).filter(may_begin).filter_map(|at| Some((at, text[at..].chars().next()?)))
 }
 
 /// The atom that a text begins with, its inner part, and its bytes.

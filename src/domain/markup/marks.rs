@@ -66,7 +66,7 @@ impl Sides {
 fn runs(line: &str) -> impl Iterator<Item = (Range<usize>, char, Sides)> {
     let mut end = 0;
     let next = move || {
-        let at = end + line[end..].find(['*', '_', '~'])?;
+        let at = end + memchr::memchr3(b'*', b'_', b'~', &line.as_bytes()[end..])?;
         let (start, sign) =
             (at - usize::from(line[..at].ends_with('\\')), char::from(line.as_bytes()[at]));
         let mut rest = &line[at..];

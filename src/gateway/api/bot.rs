@@ -38,6 +38,8 @@ pub(crate) struct Client<'a> {
     seat: Option<Seat>,
     /// The JWT of the present request.
     pub(super) jwt: Option<SignOn>,
+    /// Whether the present request has asked something in a session, which the server has charged for that.
+    pub(super) has_paid: bool,
 }
 
 /// A valid token during one request.
@@ -101,6 +103,7 @@ impl<'a> Client<'a> {
             owner: None,
             seat: None,
             jwt: None,
+            has_paid: false,
         }
     }
 
@@ -343,6 +346,7 @@ impl Bot<'_, '_> {
         let mut attempts = 1..ATTEMPTS;
         loop {
             let login = if self.client.is_open() { Ok(0) } else { self.log_in() };
+            self.client.has_paid |= login.is_ok();
             let answer = login.and_then(|_| self.client.exchange(request.clone()));
             self.details.append(&mut self.client.inbox.0.lock().details);
             let has_ended = |error: &ApiError| error.code() == "SESSION_ENDED";

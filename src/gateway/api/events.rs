@@ -9,7 +9,6 @@
 //! The id of an event has the [`Positions`] of the stream, so any server resumes from it without gap or repeat. The stream follows the
 //! account's memberships, unless it lists rooms. Its session joins the listed rooms.
 
-use std::collections::BTreeSet;
 use std::io;
 use std::time::{Duration, Instant};
 
@@ -21,14 +20,13 @@ use super::feed::{Command, Feed};
 use super::positions::Positions;
 use super::rooms::entry_to;
 use super::{Answer, ApiError, view};
-use crate::domain::RoomId;
 use crate::domain::ids::partners;
 use crate::gateway::web::REQUEST_TIMEOUT;
 use crate::gateway::web::response::Response;
 use crate::network::TCPConnection;
 use crate::protocol::content::Cause;
 use crate::protocol::content::bots::{
-    Event, EventPage, EventsRequest, Happening, Invocation, Trigger,
+    Event, EventPage, EventsRequest, Happening, Invocation, OwnRooms, Trigger,
 };
 
 /// The most rooms that a stream lists. Each is in the id of each event.
@@ -43,7 +41,7 @@ struct Stream<'a> {
     /// Whether the stream follows a list of rooms, which may be empty.
     has_list: bool,
     /// Otherwise: the account's rooms, from the first page on.
-    memberships: Option<BTreeSet<RoomId>>,
+    memberships: Option<OwnRooms>,
     is_chunked: bool,
     written_at: Instant,
 }
@@ -55,7 +53,7 @@ fn event(name: &str, data: &Value, id: &Positions) -> String {
 /// The name and the data of an event.
 fn meaning(Event { index, room_id: room, what }: &Event) -> (&'static str, Value) {
     let (msg, details) = match what {
-        Happening::Posted(msg, details) => return ("message", view::message(msg, Some(details))),
+        Happening::Posted(msg, details) => return ("message", json!(view::message(msg, details))),
         Happening::Changed(msg, details) => (msg, details),
         Happening::Deleted(id) => return ("delete", json!({ "id": id, "room": room })),
         Happening::Joined { user, .. } => return ("member", json!({ "room": room, "user": user })),
@@ -68,7 +66,7 @@ fn meaning(Event { index, room_id: room, what }: &Event) -> (&'static str, Value
     let reaction = |by, emoji, removed| json!({ "id": id, "room": room, "by": by, "emoji": emoji, "removed": removed });
     match &details.cause {
         // Without a cause, reactions were erased.
-        Some(Cause::Edit) | None => ("edit", view::message(msg, Some(details))),
+        Some(Cause::Edit) | None => ("edit", json!(view::message(msg, details))),
         Some(cause @ (Cause::Pin | Cause::Unpin)) => {
             ("pin", json!({ "id": id, "room": room, "removed": *cause == Cause::Unpin }))
         }
@@ -87,7 +85,8 @@ impl Stream<'_> {
 
     /// The first events of a stream that begins at `start`. If the log was restored, they keep the `former` id until the reader is told of all gaps.
     fn opening(&self, user: &str, start: &Positions, former: Option<&Positions>) -> String {
-        let own = self.memberships.iter().flatten().map(|room| (room.as_str(), start.others));
+        let own = self.memberships.iter().flat_map(|rooms| rooms.keys());
+        let own = own.map(|room| (room.as_str(), start.others));
         let listed = start.rooms.iter().map(|(room, after)| (room.as_str(), *after));
         let rooms: Vec<_> = own.chain(listed).collect();
         let ready = json!({ "user": user, "rooms": rooms.iter().map(|(room, _)| room).collect::<Vec<_>>() });
@@ -102,11 +101,13 @@ impl Stream<'_> {
     }
 
     fn events_of(&mut self, page: EventPage) -> String {
-        let (mut text, rooms) = (String::new(), page.rooms.into_keys().collect::<BTreeSet<_>>());
+        let (mut text, rooms) = (String::new(), page.rooms.unwrap_or_default());
         self.positions.stamp.iter_mut().for_each(|(_, ms)| *ms = page.log_time);
-        if let Some(former) = &self.memberships {
-            let joined = rooms.difference(former).map(|room| ("joined", room));
-            for (name, room) in joined.chain(former.difference(&rooms).map(|room| ("left", room))) {
+        if let Some(former) = self.memberships.as_ref().filter(|former| **former != rooms) {
+            let joined = rooms.keys().filter(|room| !former.contains_key(*room));
+            let left = former.keys().filter(|room| !rooms.contains_key(*room));
+            let joined = joined.map(|room| ("joined", room));
+            for (name, room) in joined.chain(left.map(|room| ("left", room))) {
                 text += &event(name, &json!({ "room": room }), &self.positions);
             }
         }
@@ -129,8 +130,11 @@ impl Stream<'_> {
         let rooms = self.has_list.then(|| {
             self.positions.rooms.iter().map(|(room, after)| (room.into(), *after)).collect()
         });
-        let page =
-            feed.read(EventsRequest { after: Some(self.positions.others), rooms, joins: false })?;
+        let page = feed.read(EventsRequest {
+            after: Some(self.positions.others),
+            rooms,
+            ..EventsRequest::default()
+        })?;
         let mut text = page.map_or_default(|page| self.events_of(page));
         for Command { id, text: words, control, menus } in feed.take_commands() {
             let Some(Invocation { user, trigger, room_id, .. }) = Invocation::parse(&id) else {

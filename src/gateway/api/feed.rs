@@ -14,7 +14,7 @@ use super::ApiError;
 use super::bot::{Bot, Client, content_of, new_id};
 use crate::domain::RoomId;
 use crate::protocol::content::Wishes;
-use crate::protocol::content::bots::{CommandStep, EventPage, EventsRequest};
+use crate::protocol::content::bots::{CommandStep, EventPage, EventsRequest, OwnRooms};
 use crate::protocol::content::controls::Control;
 use crate::protocol::{Event, Message, OptIn, Request};
 
@@ -85,6 +85,8 @@ pub(super) struct Feed<'a, 'b> {
     /// A page is read at least this often, even without news. That also keeps the session alive.
     pub(super) read_every: Duration,
     read_at: Instant,
+    /// The account's rooms, as the server has last listed them.
+    rooms: OwnRooms,
     bell: (PipeReader, Arc<PipeWriter>),
 }
 
@@ -105,6 +107,7 @@ impl<'a, 'b> Feed<'a, 'b> {
             client: bot.client,
             read_every,
             read_at: Instant::now(),
+            rooms: OwnRooms::default(),
             bell: (reader, writer.into()),
         })
     }
@@ -121,13 +124,15 @@ impl<'a, 'b> Feed<'a, 'b> {
         change(self.client.inbox.0.lock().news.get_or_insert_default())
     }
 
-    /// The next page, if there is news or its time has come.
+    /// The next page, if there is news or its time has come. It always has the rooms.
     pub(super) fn read(&mut self, asked: EventsRequest) -> Result<Option<EventPage>, ApiError> {
         let has_events = self.with_news(|news| std::mem::take(&mut news.has_events));
         if !has_events && Instant::now() < self.read_at {
             return Ok(None);
         }
-        let page: EventPage = content_of(self.ask(Request::Events(asked))?)?;
+        let asked = EventsRequest { knows_rooms: has_events, ..asked };
+        let mut page: EventPage = content_of(self.ask(Request::Events(asked))?)?;
+        self.rooms = page.rooms.get_or_insert_with(|| self.rooms.clone()).clone();
         self.read_at = Instant::now() + self.read_every;
         if page.has_more {
             self.read_again();

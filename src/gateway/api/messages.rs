@@ -16,7 +16,7 @@ use crate::gateway::web::request::Head;
 use crate::gateway::web::response::Response;
 use crate::protocol::content::controls::{Panel, Revision};
 use crate::protocol::content::resolve::Sought;
-use crate::protocol::content::{Deletion, React, StatusRequest};
+use crate::protocol::content::{Deletion, React};
 use crate::protocol::{self, Cause, Message, Post, Request};
 use crate::system::text::decode;
 
@@ -146,7 +146,7 @@ impl Bot<'_, '_> {
     /// Refuses a room that does not exist, or that the bot may not know.
     pub(super) fn must_exist(&mut self, room: &str) -> Result<(), ApiError> {
         // The answer says why the bot may not enter a room.
-        self.ask(Request::Rooms(StatusRequest::default()).in_room(room))?;
+        self.listed(room)?;
         if room == LOBBY || self.resolve(Sought::Room, &format!("{ID_MARK}{room}"))?.is_some() {
             return Ok(());
         }

@@ -1,15 +1,15 @@
 //! Reads the messages of rooms, and searches.
 
 use std::collections::VecDeque;
-
-use serde_json::{Value, json};
+use std::sync::LazyLock;
 
 use super::bot::Bot;
 use super::call::{Call, number_of};
-use super::{Answer, ApiError, json, view};
+use super::view::{self, MessageView, PageView};
+use super::{Answer, ApiError, json};
 use crate::domain::Index;
 use crate::protocol::content::{
-    HistoryPage, HistoryRequest, SearchPage, SearchRequest, StatusRequest, ThreadRequest,
+    HistoryPage, HistoryRequest, SearchPage, SearchRequest, ThreadRequest, Update,
 };
 use crate::protocol::{Message, Request};
 
@@ -77,25 +77,27 @@ impl Bot<'_, '_> {
             room,
             &HistoryRequest { before: Some(0), last: Some(1), ..HistoryRequest::default() },
         ) {
-            Err(error) if error.code() == "NOT_FOUND" => {
-                self.ask(Request::Rooms(StatusRequest::default()).in_room(room)).map(drop)
-            }
+            Err(error) if error.code() == "NOT_FOUND" => self.listed(room).map(drop),
             page => page.map(drop),
         }
     }
 
-    fn view(&self, msg: &Message) -> Value {
-        view::message(msg, msg.seq.and_then(|index| self.details.get(&index)))
+    fn view<'m>(&'m self, msg: &'m Message) -> MessageView<'m> {
+        static NO_DETAILS: LazyLock<Update> = LazyLock::new(Update::default);
+        view::message(
+            msg,
+            msg.seq.and_then(|index| self.details.get(&index)).unwrap_or(&NO_DETAILS),
+        )
     }
 
-    /// An answer with `messages`. `next` is the value for the parameter that asks for the following ones.
+    /// An answer with `messages`.
     pub(super) fn list<'m>(
-        &self,
+        &'m self,
         messages: impl IntoIterator<Item = &'m Message>,
         next: Option<Index>,
-    ) -> Value {
-        let messages: Vec<Value> = messages.into_iter().map(|msg| self.view(msg)).collect();
-        json!({ "messages": messages, "next": next })
+    ) -> PageView<'m> {
+        let messages = messages.into_iter().map(|msg| self.view(msg)).collect();
+        PageView { incomplete: None, messages, next }
     }
 }
 
@@ -142,9 +144,9 @@ pub(super) fn search(call: &mut Call) -> Result<Answer, ApiError> {
     let asked = SearchRequest { query, before, exact, ..SearchRequest::default() };
     let page: SearchPage = bot.fetch(Request::Search(asked))?;
     let mut answer = bot.list(&page.messages, page.next);
-    for shown in answer["messages"].as_array_mut().into_iter().flatten() {
-        shown["similar"] = shown["id"].as_u64().is_some_and(|id| page.similar.contains(&id)).into();
+    for shown in &mut answer.messages {
+        shown.similar = Some(shown.id.is_some_and(|id| page.similar.contains(&id)));
     }
-    answer["incomplete"] = page.incomplete.into();
+    answer.incomplete = Some(page.incomplete);
     Ok(json(200, &answer).into())
 }

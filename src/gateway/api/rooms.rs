@@ -1,18 +1,22 @@
 //! Lists, makes, changes, joins and leaves rooms, and lists and invites their members.
 
+use std::collections::BTreeMap;
+
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::bot::{Bot, new_id};
 use super::call::{Call, must_be_among, must_be_single};
 use super::messages::Change;
 use super::{Answer, ApiError, json};
+use crate::domain::RoomId;
 use crate::domain::ids::Name;
 use crate::domain::input::json::{BODY_VALUES_MAX, parse};
 use crate::gateway::web::response::Response;
 use crate::protocol::content::membership::{Listing, RoomChange};
 use crate::protocol::content::{
     ClusterStatus, Follow, HistoryRequest, Invite, JoinRoom, Leave, ListedRoom, People, RoomList,
-    RoomStatus, StatusRequest, TOPIC_BYTES_MAX, TopicChange,
+    RoomStatus, RoomsRequest, StatusRequest, TOPIC_BYTES_MAX, TopicChange,
 };
 use crate::protocol::{Message, Request};
 use crate::system::text::decode;
@@ -52,36 +56,53 @@ pub(super) fn list(call: &mut Call) -> Result<Answer, ApiError> {
     );
     status.rooms.sort_by(|a, b| a.room_id.cmp(&b.room_id));
     status.rooms.dedup_by(|a, b| a.room_id == b.room_id);
+    let mut listed: BTreeMap<_, _> =
+        directory.rooms.into_iter().map(|room| (room.room_id.clone(), room)).collect();
     let mut rooms = Vec::new();
     for room in status.rooms {
-        let mut about = directory.rooms.iter().find(|it| it.room_id == room.room_id).cloned();
-        if about.is_none() {
-            // The directory has no groups, and a room may have been closed since.
-            about = match bot
-                .fetch::<RoomList>(Request::Rooms(StatusRequest::default()).in_room(&room.room_id))
-            {
-                Err(error) if error.code() == "NOT_ALLOWED" => continue,
-                list => list?.rooms.pop(),
-            };
+        // The directory has no groups, and a room may have been closed since.
+        match listed.remove(&room.room_id).map_or_else(|| bot.listed(&room.room_id), Ok) {
+            Err(error) if error.code() == "NOT_ALLOWED" => {}
+            about => rooms.push(view(room, about?)),
         }
-        rooms.push(view(&room, &about.unwrap_or_default()));
     }
-    Ok(json(200, &json!({ "rooms": rooms, "next": status.next })).into())
+    Ok(json(200, &RoomsView { next: status.next, rooms }).into())
 }
 
-fn view(room: &RoomStatus, about: &ListedRoom) -> Value {
-    json!({
-        "name": room.room_id,
-        "title": if about.title.is_empty() { room.room_id.as_str() } else { &about.title },
-        "description": about.description,
-        "topic": room.topic.as_ref().map(|topic| &topic.text),
-        "messages": room.messages,
-        "members": about.members,
-        "is_member": about.followed,
-        "private": about.private,
-        "default": about.default,
-        "archived": about.writers.as_deref() == Some("nobody"),
-    })
+#[derive(Serialize)]
+struct RoomsView {
+    next: Option<String>,
+    rooms: Vec<RoomView>,
+}
+
+#[derive(Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "independent fields of an answer")]
+struct RoomView {
+    archived: bool,
+    default: bool,
+    description: String,
+    is_member: bool,
+    members: u64,
+    messages: u64,
+    name: RoomId,
+    private: bool,
+    title: String,
+    topic: Option<String>,
+}
+
+fn view(room: RoomStatus, about: ListedRoom) -> RoomView {
+    RoomView {
+        archived: about.writers.as_deref() == Some("nobody"),
+        default: about.default,
+        description: about.description,
+        is_member: about.followed,
+        members: about.members,
+        messages: room.messages,
+        title: if about.title.is_empty() { room.room_id.to_string() } else { about.title },
+        name: room.room_id,
+        private: about.private,
+        topic: room.topic.map(|topic| topic.text),
+    }
 }
 
 /// The request that enters `room`, without its history.
@@ -103,8 +124,13 @@ impl Bot<'_, '_> {
     /// How the bot sees a room or a conversation that it may read.
     pub(super) fn outline(&mut self, room: &str) -> Result<ListedRoom, ApiError> {
         self.page(room, &HistoryRequest { before: Some(0), ..HistoryRequest::default() })?;
-        let mut list: RoomList =
-            self.fetch(Request::Rooms(StatusRequest::default()).in_room(room))?;
+        self.listed(room)
+    }
+
+    /// The same for a room that may not exist.
+    pub(super) fn listed(&mut self, room: &str) -> Result<ListedRoom, ApiError> {
+        let asked = RoomsRequest { without_members: true, ..RoomsRequest::default() };
+        let mut list: RoomList = self.fetch(Request::Rooms(asked).in_room(room))?;
         Ok(list.rooms.pop().unwrap_or_default())
     }
 
@@ -135,7 +161,7 @@ pub(super) fn one(call: &mut Call, room: &str) -> Result<Answer, ApiError> {
     let mut bot = call.bot()?;
     let room = bot.room(room)?;
     let about = bot.outline(&room)?;
-    Ok(json(200, &view(&bot.room_status(&room)?, &about)).into())
+    Ok(json(200, &view(bot.room_status(&room)?, about)).into())
 }
 
 /// The change in `body`, which is JSON whatever its media type.

@@ -34,10 +34,12 @@ mod unsettled;
 mod users;
 mod view;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
+use serde::Serialize;
 use serde_json::Value;
+use serde_json::value::{RawValue, to_raw_value};
 
 use self::arguments::Arguments;
 use self::failure::{Failure, Outcome};
@@ -61,19 +63,43 @@ struct Method<'a, 'b> {
     ids: Ids<'a>,
     /// A word for each part of the request that had no effect.
     warnings: BTreeSet<String>,
+    /// The answer's long lists.
+    lists: Lists,
 }
 
-impl Method<'_, '_> {
-    /// The answer of `handler`, with the warnings.
-    fn run(mut self, handler: impl FnOnce(&mut Self) -> Outcome<Value>) -> Outcome<Value> {
-        let mut answer = handler(&mut self)?;
-        answer["ok"] = true.into();
+/// Lists by their names. Each item is JSON already: a tree of values would take longer to build than the server needs to read the item.
+type Lists = BTreeMap<&'static str, Vec<Box<RawValue>>>;
+
+/// An item of [`Lists`].
+fn item(view: &impl Serialize) -> Box<RawValue> {
+    to_raw_value(view).expect("answers have string keys")
+}
+
+/// The answer of a method.
+#[derive(Serialize)]
+struct Success {
+    #[serde(flatten)]
+    lists: Lists,
+    #[serde(flatten)]
+    fields: Value,
+}
+
+impl<'a, 'b> Method<'a, 'b> {
+    fn new(bot: Bot<'a, 'b>, args: Arguments, base: String) -> Self {
+        let ids = Ids::new(bot.client.server, &bot.name, base);
+        Self { bot, args, ids, warnings: BTreeSet::new(), lists: Lists::new() }
+    }
+
+    /// The answer of `handler`, with the lists and the warnings.
+    fn run(mut self, handler: impl FnOnce(&mut Self) -> Outcome<Value>) -> Outcome<Success> {
+        let mut fields = handler(&mut self)?;
+        fields["ok"] = true.into();
         if !self.warnings.is_empty() {
             let warnings = Vec::from_iter(self.warnings);
-            answer["warning"] = warnings.join(",").into();
-            answer["response_metadata"]["warnings"] = warnings.into();
+            fields["warning"] = warnings.join(",").into();
+            fields["response_metadata"]["warnings"] = warnings.into();
         }
-        Ok(answer)
+        Ok(Success { lists: self.lists, fields })
     }
 }
 
@@ -152,7 +178,7 @@ fn base_of(call: &Call) -> String {
     format!("{scheme}://{}", call.head.request.host.as_deref().unwrap_or_default())
 }
 
-fn call_method(call: &mut Call, name: &str) -> Outcome<Value> {
+fn call_method(call: &mut Call, name: &str) -> Outcome<Success> {
     let unknown = || Failure::new("unknown_method", "Roundtable does not have this method");
     let handler = handler_of(name).ok_or_else(unknown)?;
     let (base, query, content_type) = (base_of(call), &call.head.query, call.content_type());
@@ -173,8 +199,7 @@ fn call_method(call: &mut Call, name: &str) -> Outcome<Value> {
         let token = token_in(&args.text("token").ok_or_else(missing)?);
         (call.client.bot(token.ok_or_else(super::ApiError::invalid_token)?)?, args)
     };
-    let ids = Ids::new(bot.client.server, &bot.name, base);
-    Method { bot, args, ids, warnings: BTreeSet::new() }.run(handler)
+    Method::new(bot, args, base).run(handler)
 }
 
 /// Parses `data` as each part of a request, for the fuzzer.

@@ -13,7 +13,7 @@ use crate::domain::ids::Name;
 use crate::domain::{Index, RoomId};
 use crate::protocol::content::{
     Create, Follow, InboxPage, InboxRequest, Invite, JoinRoom, ListedRoom, Reason, RoomList,
-    StatusRequest,
+    RoomsRequest,
 };
 use crate::protocol::{Code, Request};
 
@@ -67,9 +67,10 @@ impl Session<'_> {
     fn join_groups(&mut self, account: &mut Account) -> Result<(), Halt> {
         let (mut groups, mut after) = (Vec::new(), None);
         loop {
-            let request = Request::Rooms(StatusRequest { after });
+            let request =
+                Request::Rooms(RoomsRequest { after, only_groups: true, without_members: false });
             let Some(page) = content_of::<RoomList>(self.ask(request)?) else { return Ok(()) };
-            groups.extend(page.rooms.into_iter().filter(|room| room.group));
+            groups.extend(page.rooms);
             after = page.next;
             if after.is_none() {
                 break;

@@ -16,7 +16,7 @@ use super::session::{Halt, Session, content_of};
 use crate::domain::ids::partner;
 use crate::gateway::period::first_index_since;
 use crate::protocol::content::{
-    Deletion, HistoryPage, HistoryRequest, ReadPosition, RoomStatistics, Statistics, StatusRequest,
+    Deletion, HistoryPage, HistoryRequest, ReadPosition, RoomStatistics, Statistics, StatsRequest,
 };
 use crate::protocol::{Draft, Event, FromEvent, Message, Post, Request, TextKind};
 
@@ -245,16 +245,20 @@ impl Session<'_> {
         Ok((HistoryPage::from_event(answer.content).unwrap_or_default(), details))
     }
 
-    /// The client's rooms and conversations.
-    fn statistics(&mut self) -> Result<Vec<RoomStatistics>, Halt> {
-        let (mut rooms, mut after) = (Vec::new(), None);
+    /// The client's rooms and conversations that `asked` means, at least up to the id `last`.
+    fn statistics(
+        &mut self,
+        mut asked: StatsRequest,
+        last: Option<&str>,
+    ) -> Result<Vec<RoomStatistics>, Halt> {
+        let mut rooms = Vec::new();
         loop {
-            let answer = self.ask(Request::Stats(StatusRequest { after }))?;
+            let answer = self.ask(Request::Stats(asked.clone()))?;
             let page: Statistics = content_of(answer).unwrap_or_default();
             rooms.extend(page.rooms);
-            match page.next {
-                Some(next) => after = Some(next),
-                None => return Ok(rooms),
+            asked.after = page.next.filter(|next| last.is_none_or(|last| next.as_str() < last));
+            if asked.after.is_none() {
+                return Ok(rooms);
             }
         }
     }
@@ -282,7 +286,8 @@ impl Session<'_> {
         };
         let limit = line.param(3).parse().unwrap_or(MESSAGES_MAX).min(MESSAGES_MAX);
         let (is_latest, from, to) = (from > to, from.min(to), from.max(to));
-        let rooms = self.statistics()?.into_iter();
+        let rooms =
+            self.statistics(StatsRequest { after: None, since: Some(from) }, None)?.into_iter();
         let last = rooms.filter_map(|room| Some((room.last_ms?, room.room_id)));
         let mut last: Vec<_> = last.filter(|(ms, _)| from < *ms && *ms < to).collect();
         last.sort();
@@ -322,7 +327,9 @@ impl Session<'_> {
                 }
             }
         }
-        let known = self.statistics()?.into_iter().find(|room| room.room_id == room_id);
+        let after = room_id.get(..room_id.len().saturating_sub(1)).map(String::from);
+        let nearby = self.statistics(StatsRequest { after, since: None }, Some(&room_id))?;
+        let known = nearby.into_iter().find(|room| room.room_id == room_id);
         let last = self.last_read.as_ref().filter(|(last, _)| *last == room_id);
         let until = known.and_then(|room| room.read_until).or(last.map(|(_, until)| *until));
         self.add_read_marker(target, until);

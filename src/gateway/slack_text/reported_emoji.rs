@@ -73,7 +73,10 @@ fn first_emoji(text: &str) -> Option<(&'static Emoji, usize)> {
 
 /// `text` with `:taco:` for `🌮`. A plain sign such as `™` stays, and so does an emoji that no name means exactly.
 pub(crate) fn with_names(text: &str) -> String {
-    let (mut out, mut rest) = (String::new(), text);
+    if text.is_ascii() {
+        return text.into();
+    }
+    let (mut out, mut rest) = (String::with_capacity(text.len()), text);
     while let Some(first) = rest.chars().next() {
         let found = first_emoji(rest);
         let (typed, after) = rest.split_at(found.map_or(first.len_utf8(), |(_, bytes)| bytes));

@@ -12,10 +12,10 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
-use super::REQUEST_TIMEOUT;
 use super::body::Body;
 use super::request::{Head, Length, Method};
 use super::response::Response;
+use super::{Answered, REQUEST_TIMEOUT};
 use crate::domain::Index;
 use crate::domain::ticket::PREFIX;
 use crate::network::TCPConnection;
@@ -59,13 +59,13 @@ pub(crate) trait Files {
     fn download(&self, path: &str) -> Result<Download, Refused>;
 }
 
-/// Answers `head`. Returns whether another request may follow.
+/// Answers `head`.
 pub(super) fn serve(
     conn: &TCPConnection,
     head: &Head,
     body: &mut Body,
     files: &dyn Files,
-) -> io::Result<bool> {
+) -> io::Result<Answered> {
     let (request, mut goes_on) = (&head.request, head.request.keeps_alive);
     conn.end_turn();
     let answer = match (&*head.method, head.length) {
@@ -85,15 +85,19 @@ pub(super) fn serve(
         ("PUT", _) => Err((411, "An upload needs a Content-Length.".into())),
         ("GET" | "HEAD", _) => {
             match path_with_ticket(head).and_then(|path| files.download(&path)) {
-                Ok(download) => return send(conn, head, download, goes_on).map(|()| goes_on),
+                Ok(download) => {
+                    send(conn, head, download, goes_on)?;
+                    return Ok(Answered { goes_on, is_of_stranger: false });
+                }
                 Err(refused) => Err(refused),
             }
         }
         _ => Err((400, "A file takes GET, HEAD and PUT.".into())),
     };
+    let is_of_stranger = answer.is_err() || head.method == "OPTIONS";
     let response = answer.unwrap_or_else(|(status, text)| Response::text(status, text));
     let bytes = response.for_any_page().to_bytes(request.method == Method::Head, goes_on);
-    conn.write_raw(&bytes, REQUEST_TIMEOUT).map(|()| goes_on)
+    conn.write_raw(&bytes, REQUEST_TIMEOUT).map(|()| Answered { goes_on, is_of_stranger })
 }
 
 /// The path of `head`, with its ticket in place of a bare number.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{PlannedRoom, Planner, one_line};
+use crate::domain::ids::GROUP_PREFIX;
 use crate::domain::ids::{Name, conversation};
 use crate::import::names::readable;
 use crate::import::records::{Room, RoomKind, Sink};
@@ -53,7 +54,7 @@ impl Planner<'_> {
             let name = partners.unwrap_or_else(|| match room.kind {
                 RoomKind::Conversation => self
                     .room_names
-                    .take(&Name::resembling(&format!("group-{}", &source[..8])))
+                    .take(&Name::resembling(&format!("{GROUP_PREFIX}{}", &source[..8])))
                     .into(),
                 _ => self.new_room_name(room),
             });

@@ -33,6 +33,21 @@ pub struct Follow {
     pub remove: bool,
 }
 
+/// ROOMS from a client.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct RoomsRequest {
+    /// `next` of the previous page.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<String>,
+    /// Whether to list only the conversations of three or more people.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_groups: bool,
+    /// For one room: whether to leave out the members who were let in, and those who may write.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_members: bool,
+}
+
 /// ROOMS, the answer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]

@@ -1,6 +1,7 @@
 //! Contents for bots: the events of their rooms, slash commands and clicks.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
@@ -87,7 +88,13 @@ pub(crate) struct EventsRequest {
     /// Whether the client wants [`Happening::Joined`] for the account's rooms.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) joins: bool,
+    /// Whether the answer may leave out the account's rooms, if they are those of the last answer on this connection.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) knows_rooms: bool,
 }
+
+/// The rooms of an account. Two copies of one list compare in constant time.
+pub(crate) type OwnRooms = Arc<BTreeMap<RoomId, RoomKind>>;
 
 /// EVENTS, the answer.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -101,8 +108,9 @@ pub(crate) struct EventPage {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub(crate) has_more: bool,
     pub(crate) log_time: u64,
-    /// The account's rooms, unless the request has listed some.
-    pub(crate) rooms: BTreeMap<RoomId, RoomKind>,
+    /// The account's rooms, or none if the request has listed some. Absent if the client knows them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) rooms: Option<OwnRooms>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) delivery: Option<DeliveryStatus>,
 }

@@ -40,6 +40,42 @@ pub struct SharedFile {
     pub media: Option<String>,
 }
 
+/// What a list of files can be limited to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum FileKind {
+    Image,
+    Pdf,
+    Zip,
+    Other,
+}
+
+impl SharedFile {
+    /// The end of its name, in lower case.
+    pub(crate) fn ending(&self) -> String {
+        self.upload.name.rsplit_once('.').map_or("binary", |(_, ending)| ending).to_lowercase()
+    }
+
+    /// Its media type, as far as its bytes or its name tell. The headers of a download never depend on the name.
+    pub(crate) fn media_type(&self) -> &str {
+        /// [`media_of`] recognises these by their bytes, so a name alone does not make a file one of them.
+        const RECOGNISED: [&str; 4] = ["image/png", "image/jpeg", "image/gif", "image/webp"];
+        let named = mime_guess::from_ext(&self.ending()).first_raw();
+        let named = named.filter(|name| !RECOGNISED.contains(name));
+        self.media.as_deref().or(named).unwrap_or("application/octet-stream")
+    }
+
+    pub(crate) fn kind(&self) -> FileKind {
+        match &*self.ending() {
+            _ if self.media_type().starts_with("image/") => FileKind::Image,
+            "pdf" => FileKind::Pdf,
+            "zip" => FileKind::Zip,
+            _ => FileKind::Other,
+        }
+    }
+}
+
 /// DOWNLOAD and CANCEL_UPLOAD.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
@@ -101,5 +137,27 @@ pub(crate) fn media_of(bytes: &[u8]) -> Option<&'static str> {
         [b'G', b'I', b'F', b'8', b'7' | b'9', b'a', ..] => Some("image/gif"),
         [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', ..] => Some("image/webp"),
         _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bytes_count_before_a_name() {
+        for (name, media, expected) in [
+            ("Report.PDF", None, "application/pdf pdf"),
+            ("a.csv", None, "text/csv csv"),
+            ("a.b.txt", None, "text/plain txt"),
+            ("photo.png", Some("image/jpeg"), "image/jpeg png"),
+            ("no-picture.png", None, "application/octet-stream png"),
+            ("Makefile", None, "application/octet-stream binary"),
+            ("a.unheard", None, "application/octet-stream unheard"),
+        ] {
+            let upload = Upload { name: name.into(), ..Upload::default() };
+            let file = SharedFile { file: 1, upload, media: media.map(String::from) };
+            assert_eq!(format!("{} {}", file.media_type(), file.ending()), expected);
+        }
     }
 }

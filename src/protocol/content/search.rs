@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::FileKind;
+use crate::domain::Index;
 use crate::protocol::Message;
 
 /// SEARCH from a client.
@@ -28,6 +30,36 @@ pub(crate) struct SearchRequest {
     /// Whether to leave out the hits that have only a similar word.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub exact: bool,
+    /// Asks for a list of files. Of the query, only `in:` and `from:` count then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) files: Option<FileListing>,
+}
+
+/// Which files a search lists, the newest first.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+#[serde(default)]
+pub(crate) struct FileListing {
+    /// Default: all kinds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) kinds: Option<Vec<FileKind>>,
+    /// The first and the last time of their messages, in milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) times: Option<(u64, u64)>,
+    /// How many files precede the page.
+    pub(crate) skip: u64,
+    /// The most files of the page. It may have fewer.
+    pub(crate) count: u64,
+}
+
+/// The files of a page.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct ListedFiles {
+    /// Their numbers. A file whose message was just deleted is among them, but its message is not on the page.
+    pub(crate) numbers: Vec<Index>,
+    /// How many files all pages have.
+    pub(crate) total: u64,
 }
 
 /// SEARCH, the answer.
@@ -48,4 +80,7 @@ pub struct SearchPage {
     /// Whether messages may be missing, because the search took too long or the index is still being built.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub incomplete: bool,
+    /// If the request has asked for files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) files: Option<ListedFiles>,
 }

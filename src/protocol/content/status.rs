@@ -160,9 +160,21 @@ pub struct LoginStatus {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(ts_rs::TS))]
 pub(crate) struct StatusRequest {
-    /// Asks for what follows: [`ClusterStatus::next`] of the previous answer. STATS uses it in the same way.
+    /// Asks for what follows: [`ClusterStatus::next`] of the previous answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
+}
+
+/// STATS, the request.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(ts_rs::TS))]
+pub(crate) struct StatsRequest {
+    /// `next` of the previous answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<String>,
+    /// The answer may leave out the conversations without a message since this time, in milliseconds since 1970.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub since: Option<u64>,
 }
 
 /// The maximum of a duration, in [`ClusterStatus`]: how late a heartbeat was sent, or how long a step took.

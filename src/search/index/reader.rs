@@ -6,6 +6,7 @@
 //!       next: an index                next: SIMILAR + an index
 //! ```
 
+use std::cell::Cell;
 use std::ops::Range;
 use std::path::Path;
 
@@ -13,14 +14,16 @@ use rusqlite::{Connection, OpenFlags, ffi};
 
 use super::candidates::{Candidates, Order, Thresholds, Visit, Wanted};
 use super::loosened::Loosened;
-use super::{IndexError, tag_of};
+use super::{IndexError, endings_of, file_list, tag_of};
 use crate::domain::Index;
 use crate::protocol::Message;
-use crate::protocol::content::SearchPage;
+use crate::protocol::content::{FileListing, SearchPage};
 use crate::search::Query;
 use crate::search::languages::Hints;
 use crate::search::query::Marks;
 
+/// A beginning that only this many words have is searched as these words.
+const ENDINGS_MAX: usize = 4;
 /// The most messages in a page.
 const PAGE_MESSAGES: usize = 20;
 /// A page ends after this many bytes of text.
@@ -49,6 +52,9 @@ pub(crate) enum Loaded {
 pub(crate) trait Caller {
     /// The candidate at the index `seq` of `room_id`.
     fn load(&self, room_id: &str, seq: Index) -> Loaded;
+
+    /// The index after which the user may read `room_id`; `Index::MAX` if the user may read nothing there.
+    fn readable_after(&self, room_id: &str) -> Index;
 
     /// Called between two parts of the work. The caller may use the reader for other searches now. Returns whether anybody still waits.
     fn pause(&self) -> bool;
@@ -107,7 +113,7 @@ impl Hits {
             None => last.seq,
         });
         let (messages, marks) = self.found.into_iter().unzip();
-        SearchPage { messages, marks, next, similar, incomplete: self.is_late }
+        SearchPage { messages, marks, next, similar, incomplete: self.is_late, files: None }
     }
 }
 
@@ -147,6 +153,19 @@ impl Reader {
         }
     }
 
+    /// A page of the files that `asked` and the rooms and senders of `query` mean.
+    pub(crate) fn list_files(
+        &self,
+        query: &Query,
+        asked: &FileListing,
+        caller: &impl Caller,
+    ) -> Result<SearchPage, IndexError> {
+        // The counts and the page are of one moment.
+        let _snapshot =
+            self.db.is_autocommit().then(|| self.db.unchecked_transaction()).transpose()?;
+        Ok(file_list::page(&self.db, (query, asked), caller)?)
+    }
+
     /// Fills `hits`. Returns whether it has stopped before their end.
     fn collect(
         &self,
@@ -161,8 +180,19 @@ impl Reader {
         if let Some(next) = before.filter(|next| AMONG_SIMILAR.contains(next)) {
             before = Some(next - SIMILAR).filter(|seq| *seq > 0);
         } else {
+            let spans_read = Cell::new(0);
             let wanted = &|seq| {
-                pause().map(|()| Wanted { conditions: query.conditions(&tag_of(seq)), among: None })
+                pause()?;
+                // A frequent word fills the page in the first spans. In later ones, looking for its endings would only add work.
+                let is_early = spans_read.replace(spans_read.get() + 1) < 2;
+                // If the index cannot be read, the search for the beginning fails too.
+                let endings = |beginning: &str| {
+                    is_early.then(|| endings_of(db, beginning, ENDINGS_MAX).ok())??
+                };
+                Ok(Wanted {
+                    conditions: query.conditions_with(&tag_of(seq), &endings),
+                    among: None,
+                })
             };
             let offer = |room_id: &str, seq| {
                 hits.offer(caller.load(room_id, seq), |msg, files| query.marks(msg, files))

@@ -33,6 +33,10 @@ impl Caller for Outsider<'_> {
         Loaded::Message(self.index.messages[&seq].clone().into(), String::new())
     }
 
+    fn readable_after(&self, room_id: &str) -> Index {
+        if room_id == "odd" { 0 } else { Index::MAX }
+    }
+
     fn pause(&self) -> bool {
         true
     }

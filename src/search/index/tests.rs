@@ -18,6 +18,10 @@ impl<F: Fn(&str, Index) -> Loaded> Caller for F {
         self(room_id, seq)
     }
 
+    fn readable_after(&self, _: &str) -> Index {
+        0
+    }
+
     fn pause(&self) -> bool {
         true
     }
@@ -90,6 +94,19 @@ fn has(folder: &Path, word: &str) -> bool {
     let mut files =
         fs::read_dir(folder).unwrap().map(|file| fs::read(file.unwrap().path()).unwrap());
     files.any(|bytes| String::from_utf8_lossy(&bytes).contains(word))
+}
+
+#[test]
+fn a_beginning_finds_all_its_words_whether_they_are_few_or_many() {
+    let words = ["tea", "teak", "team", "tear", "teas", "teä", "ten", "te茶"];
+    for count in 1..=words.len() {
+        let index = Indexed::of(words[..count].iter().map(|word| format!("green {word}")));
+        let all: Vec<Index> = (1..=count as Index).rev().collect();
+        assert_eq!(indexes(&index.page("green te", Index::MAX, "")), all);
+        let endings = endings_of(&index.writer.db, "0_tea", 4).unwrap();
+        let expected = ["", "k", "m", "r"].map(String::from);
+        assert_eq!(endings.as_deref(), expected.get(..count));
+    }
 }
 
 #[test]
@@ -342,6 +359,10 @@ fn a_search_pauses_for_each_span_and_ends_when_nobody_waits() {
     impl Caller for Impatient<'_> {
         fn load(&self, _: &str, seq: Index) -> Loaded {
             Loaded::Message(self.0.messages[&seq].clone().into(), String::new())
+        }
+
+        fn readable_after(&self, _: &str) -> Index {
+            0
         }
 
         fn pause(&self) -> bool {

@@ -1,15 +1,17 @@
 //! The history of several rooms as one list of events, and the context that programs get with each message.
 
+use std::borrow::Borrow;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use super::Overview;
+use super::messages::details::Details;
 use super::quotations::Quotations;
 use super::store::{Item, MessageStore, Read, Seek};
 use crate::domain::ids::partners;
 use crate::domain::mentions::{CHANNEL, HERE, each_mention, names_in};
 use crate::domain::{Index, RoomId, UserId};
-use crate::protocol::content::bots::{Context, Event, EventPage, Happening, RoomKind};
+use crate::protocol::content::bots::{Context, Event, EventPage, Happening, Moment, RoomKind};
 use crate::protocol::content::{Cause, Reason, Update};
 use crate::protocol::stamped_chat::as_shown;
 use crate::protocol::{Message, Post};
@@ -79,8 +81,13 @@ impl<'a> Overview<'a> {
         Ok(EventPage { log_time: self.0.log_time_ms(), ..page })
     }
 
-    /// Adds to `page` the members who have joined its rooms after the index `after`, but not before `reader`.
-    pub(crate) fn add_joins(self, reader: &str, after: Index, page: &mut EventPage) {
+    /// Adds to `page` the members who have joined the rooms that `are_own` after the index `after`, but not before `reader`.
+    pub(crate) fn add_joins(
+        self,
+        (reader, are_own): (&str, impl Fn(&str) -> bool),
+        after: Index,
+        page: &mut EventPage,
+    ) {
         let joins = || self.0.rooms.joins.after(after);
         let own: BTreeMap<_, _> = joins()
             .filter(|join| join.user == reader)
@@ -88,7 +95,7 @@ impl<'a> Overview<'a> {
             .collect();
         let wanted = joins().filter(|join| {
             (own.get(&join.room_id).copied().unwrap_or(0)..=page.until).contains(&join.index)
-                && page.rooms.contains_key(&join.room_id)
+                && are_own(&join.room_id)
                 && self.0.rooms.member(&join.user, &join.room_id).is_some()
         });
         let is_known = |inviter: &UserId| self.0.rights().may_know_user(reader, inviter);
@@ -123,17 +130,38 @@ impl<'a> Overview<'a> {
         if !matches!(cause, None | Some(Cause::Edit)) {
             msg.content = Post::default().into();
         }
-        let details = Box::new(Update { cause, ..self.details_in_context(reader, &msg)? });
+        let details = self.details_in_context(reader, room_id, std::slice::from_ref(&msg))?.pop();
+        let details = Box::new(Update { cause, ..details.unwrap_or_default() });
         let happening = if item.is_message() { Happening::Posted } else { Happening::Changed };
         Ok(Some(happening(msg, details)))
     }
 
-    /// The details of the stored message `said`, with its context. That names only users of whom `reader` may know.
-    pub(crate) fn details_in_context(self, reader: &str, said: &Message) -> Read<Update> {
-        let (messages, people) = (&self.0.messages, &self.0.people);
-        let (room_id, index) = (&said.room_id, said.seq.unwrap_or_default());
-        let stored = messages.details(room_id, index)?;
-        let details = messages.describe(room_id, index, &stored)?;
+    /// The details of each of the stored `messages` of `room_id`, with its context. That names only users of whom `reader` may know.
+    pub(crate) fn details_in_context(
+        self,
+        reader: &str,
+        room_id: &str,
+        messages: &[impl Borrow<Message>],
+    ) -> Read<Vec<Update>> {
+        let messages = messages.iter().map(Borrow::<Message>::borrow);
+        let indexes = messages.clone().map(|said| said.seq.unwrap_or_default());
+        let stored = indexes.clone().map(|index| self.0.messages.details(room_id, index));
+        let stored: Vec<_> = stored.collect::<Read<_>>()?;
+        let roots = stored.iter().filter_map(|details| details.thread);
+        let moments = self.0.messages.moments_of(room_id, &indexes.chain(roots).collect())?;
+        let each = messages.zip(stored);
+        each.map(|(said, stored)| self.with_context(reader, said, stored, &moments)).collect()
+    }
+
+    fn with_context(
+        self,
+        reader: &str,
+        said: &Message,
+        stored: Details,
+        moments: &BTreeMap<Index, Moment>,
+    ) -> Read<Update> {
+        let (people, index) = (&self.0.people, said.seq.unwrap_or_default());
+        let details = self.0.messages.describe(&said.room_id, index, &stored)?;
         let is_known = |user: &str| self.0.rights().may_know_user(reader, user);
         // The text cannot mean somebody who has joined later, unless it was edited.
         let has_joined = |user: &str| {
@@ -159,8 +187,8 @@ impl<'a> Overview<'a> {
         groups.retain(|_| !people.is_restricted(reader));
         mentions.retain(|name| [CHANNEL, HERE].contains(&&**name) || is_known(name));
         let context = Context {
-            moment: messages.moment_of(room_id, index)?.unwrap_or_default(),
-            root: details.thread.map_or(Ok(None), |root| messages.moment_of(room_id, root))?,
+            moment: moments.get(&index).copied().unwrap_or_default(),
+            root: details.thread.and_then(|root| moments.get(&root).copied()),
             is_bot: people.account(&said.sender_id).is_some_and(|sender| self.0.is_bot(sender)),
             mentions,
             groups: groups.into_iter().map(String::from).collect(),

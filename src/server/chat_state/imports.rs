@@ -15,6 +15,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use self::people::ImportedPeople;
 use super::files::Files;
 use super::messages::details::Details;
 use super::people::former::RemovedAccounts;
@@ -39,6 +40,7 @@ use crate::protocol::{Draft, Message, Post, TextKind};
 mod extras;
 mod later;
 mod listing;
+mod people;
 mod slack_ids;
 
 /// One of [`Imports::earliest`] covers this many indexes.
@@ -50,8 +52,7 @@ const SUMMED_MAX: usize = 10_000;
 /// What was imported.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Imports {
-    /// By source: the name of the account, and its [`since`](Account::since).
-    people: BTreeMap<String, (UserId, Index)>,
+    people: ImportedPeople,
     /// By source.
     rooms: BTreeMap<String, KnownRoom>,
     /// For each [`SPAN`] with imported messages: the index of the last one, and the earliest time in milliseconds since 1970.
@@ -99,7 +100,7 @@ impl Imports {
 
     /// Whether the account that the entry `since` has made is that of an imported person or bot.
     pub(crate) fn has_account(&self, since: Index) -> bool {
-        self.people.values().any(|it| it.1 == since)
+        self.people.has_account(since)
     }
 
     /// Whether the person with this `source` was imported before.
@@ -245,7 +246,7 @@ impl Imports {
             }
             _ => return Err(Denial::NameInUse),
         };
-        self.people.insert(source, (name.into(), since));
+        self.people.insert(source, name.into(), since);
         Ok(true)
     }
 

@@ -46,29 +46,30 @@ impl<'a> Overview<'a> {
         items
     }
 
-    /// The unread items of `user`, and the latest of those that are read, the oldest first.
-    pub(crate) fn inbox_items(self, user: &str) -> Vec<InboxItem> {
+    /// The unread items of `user`, and the latest of those that are read, the oldest first. Each comes with whether it is read.
+    pub(crate) fn inbox_items(self, user: &str) -> Vec<(&'a InboxItem, bool)> {
         let announced = self.announcements(user, 0).into_iter().filter(|(_, is_read)| *is_read);
         let own = self.0.marks.inbox(user).iter().filter(|item| item.is_read);
         let mut read: Vec<_> = own.chain(announced.map(|(item, _)| item)).collect();
         read.sort_by_key(|item| item.index);
-        let read = read.iter().rev().take(ITEMS_MAX);
-        let mut items: Vec<_> = self.unread_items(user, 0).into_iter().cloned().collect();
-        items.extend(read.map(|item| InboxItem { is_read: true, ..(*item).clone() }));
-        items.sort_by_key(|item| item.index);
-        items.dedup_by_key(|item| item.index);
+        let read = read.into_iter().rev().take(ITEMS_MAX).map(|item| (item, true));
+        let unread = self.unread_items(user, 0).into_iter().map(|item| (item, false));
+        let mut items: Vec<_> = unread.chain(read).collect();
+        items.sort_by_key(|(item, _)| item.index);
+        items.dedup_by_key(|(item, _)| item.index);
         items
     }
 
     /// The same, the newest first, and with only the last reply of each thread. Each mention keeps its own row.
-    pub(crate) fn inbox_rows(self, user: &str) -> Vec<InboxItem> {
-        let (mut rows, mut threads) = (self.inbox_items(user), BTreeSet::new());
-        rows.reverse();
-        rows.retain(|row| {
+    pub(crate) fn inbox_rows(
+        self,
+        user: &str,
+    ) -> impl Iterator<Item = (&'a InboxItem, bool)> + use<'a> {
+        let mut threads = BTreeSet::new();
+        self.inbox_items(user).into_iter().rev().filter(move |(row, _)| {
             let is_last = row.thread.is_none_or(|root| threads.insert(root));
             is_last || row.reason != Reason::Reply
-        });
-        rows
+        })
     }
 
     /// The threads with unread replies among the [`unread`](Self::unread_items) items of `user`.

@@ -58,7 +58,7 @@ mod room;
 pub(super) mod times;
 mod whole;
 
-pub(crate) use cache::{CACHE_BYTES, Cache};
+pub(crate) use cache::{BLOCKS_LEAST, CACHE_BYTES, Cache};
 #[doc(hidden)]
 pub use room::Room;
 pub(super) use times::SavedMarks;
@@ -199,7 +199,7 @@ impl MessageStore for MessageStorage {
         after: Index,
         mut take: impl FnMut(Index, Option<Message>) -> bool,
     ) -> Read<()> {
-        self.ask(room_id, |room| room.visit_messages(after, |row| as_page(row, &mut take)))
+        self.ask(room_id, |room| room.visit_messages((after, false), |row| as_page(row, &mut take)))
     }
 
     fn seek(&self, room_id: &str, seek: Seek) -> Read<Option<Item>> {

@@ -4,7 +4,7 @@ use super::ReplicatedStorage;
 use super::files::{KnownFile, Owner};
 use super::marks::Followed;
 use super::store::{MessageStore, Read};
-use crate::domain::ids::partners;
+use crate::domain::ids::{GROUP_PREFIX, partners};
 use crate::domain::{Index, RoomId};
 use crate::protocol::content::{InboxItem, ListedRoom, Notify, Reason, StorageStatus};
 
@@ -33,14 +33,29 @@ impl<'a> Overview<'a> {
         }
     }
 
-    /// The rooms that the account of `session` follows, and its conversations.
-    pub(crate) fn listed_rooms(self, session: &str) -> impl Iterator<Item = &'a RoomId> {
-        let followed = self.0.marks.followed_by(self.0.people.account_of(session).0);
-        let readable = followed.filter(move |room_id| self.0.may_read(session, room_id));
-        readable.chain(self.0.rights().readable_conversations(session, 0).1)
+    /// At least the first `most` rooms and conversations after the id `after` on the list of the account of `session`.
+    pub(crate) fn listed_rooms(self, session: &str, after: &str, most: usize) -> Vec<&'a RoomId> {
+        let conversations = self.0.rights().readable_conversations(session, 0).1;
+        let mut rooms: Vec<_> = conversations.filter(|id| id.as_str() > after).collect();
+        if rooms.len() > most {
+            rooms.select_nth_unstable(most);
+            rooms.truncate(most);
+        }
+        let followed = self.0.marks.followed_after(self.0.people.account_of(session).0, after);
+        rooms.extend(followed.filter(|room_id| self.0.may_read(session, room_id)).take(most));
+        rooms
     }
 
-    /// `room_id` as the account of `session` sees it. `unread` are the unread items of its inbox that it may know of.
+    /// The same for its groups alone.
+    pub(crate) fn listed_groups(self, session: &str, after: &str, most: usize) -> Vec<&'a RoomId> {
+        let user = self.0.people.account_of(session).0;
+        let later = self.0.marks.followed_after(user, after.max(GROUP_PREFIX));
+        let groups = later.take_while(|room_id| room_id.starts_with(GROUP_PREFIX));
+        let groups = groups.filter(|room_id| self.0.rooms.group_members(room_id).is_some());
+        groups.filter(|room_id| self.0.may_read(session, room_id)).take(most).collect()
+    }
+
+    /// `room_id` as the account of `session` sees it. `unread` are the unread items of that room that it may know of.
     pub(crate) fn listed_room(
         self,
         session: &str,
@@ -70,7 +85,7 @@ impl<'a> Overview<'a> {
         if let Some((read, count @ 1..)) = self.unread(user, room_id, owned_since)? {
             (room.read_index, room.unread) = (Some(read), count);
         }
-        let unread = unread.iter().copied().filter(|item| item.room_id == room_id);
+        let unread = unread.iter().copied();
         room.mentions = unread.clone().filter(|item| item.reason != Reason::Reply).count() as u64;
         room.threads = self.unread_threads(user, unread);
         Ok(room)

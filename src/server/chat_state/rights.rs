@@ -151,7 +151,7 @@ impl<'a> Rights<'a> {
 
     /// The room's own moderators, by name.
     pub(crate) fn moderators(self, room_id: &str) -> impl Iterator<Item = &'a UserId> + use<'a> {
-        let members = self.rooms.records(room_id).filter(|it| it.1.moderates).map(|it| it.0);
+        let members = self.rooms.moderating(room_id);
         let others = self.rooms.rules(room_id).into_iter().flat_map(|it| it.moderators.keys());
         members
             .chain(others.filter(|it| self.is_operator(it, room_id)))
@@ -176,6 +176,16 @@ impl<'a> Rights<'a> {
 
     pub(crate) fn members(self, room_id: &str) -> MemberNames<'a> {
         old_lists::followers(self, room_id).unwrap_or_else(|| self.rooms.member_names(room_id))
+    }
+
+    /// The rooms that have `user` among their [members](Self::members).
+    pub(crate) fn memberships(self, user: &str) -> BTreeSet<RoomId> {
+        let mut rooms = self.rooms.rooms_of(user, Rank::Joined);
+        let listed = self.marks.followed_by(user).filter(|room_id| !rooms.contains(*room_id));
+        let of_old_lists: Vec<_> =
+            listed.filter(|room_id| self.members(room_id).contains(user)).collect();
+        rooms.extend(of_old_lists.into_iter().cloned());
+        rooms
     }
 
     /// Whether a mention or a reply in `room_id` reaches `user`. In a private room it reaches only members. In a public one it also reaches

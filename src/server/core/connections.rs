@@ -63,7 +63,7 @@ pub(crate) struct Conn {
     pub(crate) addr: SocketAddr,
     /// The address that this server dialled, if it opened the connection.
     pub(crate) dialled: Option<String>,
-    /// Whether it is that of an [operator who imports](Core::keep_operator). Its work has no limit.
+    /// Whether it is that of an [operator with many requests](Core::keep_operator). Its work has no limit.
     pub(crate) is_operator: bool,
     /// When it was opened, or that operator has last asked something.
     pub(crate) opened_at: Instant,
@@ -164,7 +164,7 @@ impl Core {
         Some(role)
     }
 
-    /// Lets the operator on `conn` send long requests, under the name `session`, for as long as it does not pause.
+    /// Lets the operator on `conn` send many and long requests, under the name `session`, for as long as it does not pause.
     pub(crate) fn keep_operator(&mut self, conn: ConnId, session: &str, step: &Step) {
         let Some(known) = self.conns.get_mut(&conn) else { return };
         known.opened_at = step.now;

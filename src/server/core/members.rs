@@ -13,6 +13,7 @@ impl Core {
     pub fn create_room(&mut self, room_id: &str) -> &mut Room {
         if !self.managed_rooms.contains_key(room_id) {
             self.managed_rooms.insert(room_id.into(), Room::new(room_id));
+            self.room_ids.set(room_id, &[room_id]);
         }
         // Inserted above when it was missing.
         self.managed_rooms.get_mut(room_id).expect("just made")
@@ -20,7 +21,9 @@ impl Core {
 
     /// Removes the copy of `room_id`.
     pub(crate) fn remove_room(&mut self, room_id: &str) {
-        self.managed_rooms.swap_remove(room_id);
+        if self.managed_rooms.swap_remove(room_id).is_some() {
+            self.room_ids.set(room_id, &[]);
+        }
     }
 
     /// From now on the client of `session` gets the frames of `room_id`.

@@ -14,6 +14,7 @@ use std::time::Instant;
 use indexmap::IndexMap;
 
 use crate::domain::fast_map::FastHash;
+use crate::domain::fragments::FragmentIndex;
 use crate::domain::{NodeId, RoomId};
 use crate::network::ConnId;
 use crate::protocol::Refusal;
@@ -90,6 +91,8 @@ pub struct Core {
     /// The rooms that have a copy here, in order of creation. A hash map, because one message looks its room up many
     /// times, and a tree compares several names for each lookup.
     pub managed_rooms: IndexMap<RoomId, Room>,
+    /// An index of their ids.
+    pub(crate) room_ids: FragmentIndex<RoomId>,
     /// The election of a leader.
     pub election_module: Box<dyn Election>,
     /// Detects failed servers and clients.
@@ -139,6 +142,7 @@ impl Core {
             right_neighbor: None,
             servers: BTreeMap::new(),
             managed_rooms: IndexMap::new(),
+            room_ids: FragmentIndex::default(),
             election_module: election,
             failure_detector: FailureDetector::new(node.clone(), config.timing.detector),
             presence: Presence::default(),

@@ -8,7 +8,7 @@ use crate::network::ConnId;
 use crate::protocol::content::{Profile, UserStatus, Users, UsersRequest};
 use crate::protocol::peer::contents::Passage;
 use crate::protocol::{Event, Frame, Message};
-use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
+use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::presence::SessionInfo;
 use crate::server::core::status::first_page;
 use crate::server::core::{Core, Incoming};
@@ -85,7 +85,7 @@ impl Core {
             told = self.count_acquaintances(session);
         }
         self.charge(conn, REQUEST_WORK + told as u64 * NOTICE_WORK, step);
-        self.charge_user(conn, ENTRY_WORK, step);
+        self.charge_user(conn, self.entry_work(), step);
     }
 
     /// How many notices all servers send at most when something about the user of `session` changes: one for each session in

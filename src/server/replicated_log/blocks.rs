@@ -16,7 +16,7 @@
 //! | `fetching` | gets blocks from other servers, and gives them |
 //! | `skipping` | gets a snapshot if no server has a block any more |
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
 use super::upkeep::Upkeep;
@@ -24,6 +24,7 @@ use super::{LogEngine, LogReplica, ReplicatedStorage};
 use crate::domain::NodeId;
 use crate::network::ConnId;
 use crate::protocol::{Refusal, Wait};
+use crate::server::chat_state::messages::{BLOCKS_LEAST, Cache};
 use crate::server::chat_state::store::{Count, MessageStore};
 use crate::server::core::connections::WAIT_MAX;
 use crate::server::core::{Core, Incoming};
@@ -56,6 +57,8 @@ pub(super) struct Blocks {
     wanted: BTreeSet<BlockId>,
     /// The connections whose request waits for a block.
     waiting: BTreeSet<ConnId>,
+    /// How often the present request of each of them has missed a block.
+    misses: BTreeMap<ConnId, usize>,
     /// The block that the next committed entry waits for.
     pub(super) awaited: Option<BlockId>,
     is_writing: bool,
@@ -124,6 +127,20 @@ impl Blocks {
         Refusal::not_ready(reason).after(Wait::Answer(WAIT_MAX))
     }
 
+    /// Notes whether the request of `conn` has just missed a block, and returns that. The `cache` is stretched while a request misses many.
+    pub(super) fn count_miss(&mut self, conn: ConnId, is_refused: bool, cache: &Cache) -> bool {
+        let has_missed = is_refused && self.waiting.contains(&conn);
+        let count = if has_missed {
+            *self.misses.entry(conn).and_modify(|count| *count += 1).or_insert(1)
+        } else {
+            self.misses.remove(&conn).unwrap_or(0)
+        };
+        if count >= BLOCKS_LEAST {
+            cache.stretch(self.misses.values().any(|count| *count >= BLOCKS_LEAST));
+        }
+        has_missed
+    }
+
     /// Says so if the next entry waits for a block that this server lacks.
     pub(super) fn waits_for_block(&self) -> Option<String> {
         let id = self.awaited.filter(|id| self.fetching.lacks_any(&[*id]))?;
@@ -134,7 +151,8 @@ impl Blocks {
     }
 
     /// `conn` has ended.
-    pub(super) fn forget(&mut self, conn: ConnId) {
+    pub(super) fn forget(&mut self, conn: ConnId, cache: &Cache) {
+        self.count_miss(conn, false, cache);
         self.waiting.remove(&conn);
     }
 

@@ -9,6 +9,7 @@ use super::login::validity::has_outlived_token;
 use super::pipeline::is_late;
 use super::queries::describe_room;
 use super::queries::directory::first_rooms;
+use super::queries::history::UNPACK_WORK;
 use super::queries::history::could_join;
 use super::upkeep::old_rules::ON_TRIAL;
 use super::{LogEngine, commands, is_used, keep_while_used, settings, sites};
@@ -109,7 +110,11 @@ impl Engine for LogEngine {
             });
         }
 
-        match commands::handle(self, core, request) {
+        let handled = commands::handle(self, core, request);
+        if self.blocks.count_miss(request.conn, handled.is_err(), self.storage.messages.cache()) {
+            core.charge(request.conn, UNPACK_WORK, request.step);
+        }
+        match handled {
             Err(refusal) if refusal.wait.is_none() && sites::answer_repeat(self, core, request) => {
                 Ok(())
             }
@@ -236,7 +241,7 @@ impl Engine for LogEngine {
                 self.passed_on.remove(&conn);
                 self.services.forget(conn);
                 self.lookups.remove(&conn);
-                self.blocks.forget(conn);
+                self.blocks.forget(conn, self.storage.messages.cache());
                 self.listeners.forget(conn);
                 core.told_of_all_people.remove(&conn);
                 // Changes that its operator requested are not forwarded again.

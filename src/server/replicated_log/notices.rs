@@ -1,6 +1,7 @@
 //! The notices that a client gets only if it has [asked for them](Receiver): UPDATE, TYPING, ROOMS, PEOPLE, HOME, PRESENCE, STATUS and COMMAND.
 
-use std::collections::BTreeSet;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::commands::audit::note_visit;
 use super::queries::events::EventReaders;
@@ -74,16 +75,23 @@ impl Listeners {
         step: &Step,
     ) {
         let users = storage.marks.take_changed_accounts();
-        for conn in self.event_readers.take_due(storage, before, &users) {
+        let relisted = storage.marks.take_relisted_accounts();
+        let rooms = storage.marks.take_redescribed_rooms();
+        self.event_readers.note_changed_lists(storage, &relisted, &rooms);
+        for conn in self.event_readers.take_due(storage, before, (&users, &rooms)) {
             step.cm.send_event(conn, core.event(Event::MoreEvents));
         }
-        if !users.is_empty() {
+        if !users.is_empty() || !rooms.is_empty() {
             end_forbidden_watches(storage, core);
         }
         let mut conns: BTreeSet<_> =
             users.iter().flat_map(|it| core.conns_of(core.presence.sessions_of(it))).collect();
+        for room_id in &rooms {
+            conns.extend(conns_of_followers(storage, core, room_id, |_| true));
+        }
         for room_id in storage.marks.take_announced_rooms() {
-            conns.extend(unmuted_followers(storage, core, &room_id));
+            let is_unmuted = |user: &str| !storage.marks.has_muted(user, &room_id);
+            conns.extend(conns_of_followers(storage, core, &room_id, is_unmuted));
         }
         for room_id in storage.marks.take_changed_rooms() {
             keep_while_used(storage, core, &room_id);
@@ -113,16 +121,20 @@ impl Listeners {
     }
 }
 
-/// The connections of the accounts that `@channel` mentions in `room_id`. Looks at the followers or at the clients, whichever are fewer.
-fn unmuted_followers(storage: &ReplicatedStorage, core: &Core, room_id: &str) -> Vec<ConnId> {
+/// The connections of those followers of `room_id` that `are_wanted`. Looks at the followers or at the clients, whichever are fewer.
+fn conns_of_followers(
+    storage: &ReplicatedStorage,
+    core: &Core,
+    room_id: &str,
+    are_wanted: impl Fn(&str) -> bool,
+) -> Vec<ConnId> {
     let followers = storage.marks.followers_of(room_id);
-    let is_unmuted = |user: &str| !storage.marks.has_muted(user, room_id);
     if followers.len() < core.clients.len() {
-        let users = followers.iter().filter(|user| is_unmuted(user));
+        let users = followers.iter().filter(|user| are_wanted(user));
         return users.flat_map(|user| core.conns_of(core.presence.sessions_of(user))).collect();
     }
     let clients = core.clients.values().filter(|client| followers.contains(&*client.user));
-    clients.filter(|client| is_unmuted(&client.user)).map(|client| client.conn).collect()
+    clients.filter(|client| are_wanted(&client.user)).map(|client| client.conn).collect()
 }
 
 /// Whether the client of `conn` has asked for the notices of this `kind`.
@@ -200,22 +212,31 @@ pub(super) fn send_messages(
     messages: &[(RoomId, Index)],
 ) -> Read<usize> {
     let Incoming { conn, user, step, .. } = request;
-    let messages = messages.iter().map(|(room_id, index)| (&**room_id, *index));
-    let wanted = accepts(core, conn, OptIn::Update).then(|| messages.clone());
-    let storage = &engine.storage;
+    let (storage, mut updates) = (&engine.storage, Vec::new());
     let has_context = core.is_receiver(conn, |receiver| receiver.wants_context);
-    let updates = wanted.into_iter().flatten().map(|(room_id, at)| {
+    let wanted = if accepts(core, conn, OptIn::Update) { messages } else { &[] };
+    let page = answer.content.messages().iter().filter(|_| has_context);
+    let on_page: BTreeMap<_, _> = page.filter_map(|said| Some((said.seq?, said))).collect();
+    for of_room in wanted.chunk_by(|(first, _), (second, _)| first == second) {
+        let (room_id, indexes) = (&of_room[0].0, of_room.iter().map(|(_, index)| *index));
         if !has_context {
-            return storage.messages.update_of(room_id, at);
+            for index in indexes {
+                updates.extend(storage.messages.update_of(room_id, index)?);
+            }
+            continue;
         }
-        let Some(said) = storage.messages.message(room_id, at)? else { return Ok(None) };
-        Ok(Some(as_update(&said, Overview(storage).details_in_context(user, &said)?)))
-    });
-    for update in updates.collect::<Read<Vec<_>>>()?.into_iter().flatten() {
-        step.cm.send_event(conn, update);
+        let find = |index: Index| match on_page.get(&index) {
+            Some(said) => Ok(Some(Cow::Borrowed(*said))),
+            None => storage.messages.message(room_id, index).map(|found| found.map(Cow::Owned)),
+        };
+        let found: Vec<_> =
+            indexes.filter_map(|index| find(index).transpose()).collect::<Read<_>>()?;
+        let details = Overview(storage).details_in_context(user, room_id, &found)?;
+        updates.extend(found.iter().zip(details).map(|(said, details)| as_update(said, details)));
     }
+    updates.into_iter().for_each(|update| _ = step.cm.send_event(conn, update));
     let bytes = request.send(answer);
-    for room_id in messages.map(|it| it.0).collect::<BTreeSet<_>>() {
+    for room_id in messages.iter().map(|(room_id, _)| room_id.as_str()).collect::<BTreeSet<_>>() {
         note_visit(engine, core, (user, room_id), step);
     }
     Ok(bytes)

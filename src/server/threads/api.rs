@@ -14,11 +14,9 @@ use crate::gateway::web::transfer::Files;
 use crate::network::{Batch, TCPConnection};
 use crate::protocol::content::resolve::Prefer;
 use crate::server::chat_state::Overview;
+use crate::server::chat_state::people::tags::Tag;
 use crate::server::chat_state::store::{End, MessageStore};
 use crate::storage::uploads::Uploads;
-
-/// How many accounts one step looks through for a token.
-const ACCOUNTS_AT_ONCE: usize = 1000;
 
 /// An HTTP connection and its server.
 pub(super) struct ApiLink<'a> {
@@ -39,7 +37,7 @@ impl Shell {
 
 impl Server for ApiLink<'_> {
     fn facts(&self) -> Facts {
-        self.shell.step_in_turn(self.conn, |node, _| Facts {
+        self.shell.look_in_turn(self.conn, |node| Facts {
             node: node.core.server_id.to_string(),
             frame_bytes_max: self.shell.cm.frame_bytes_max(),
             file_bytes_max: node.core.settings.file_bytes_max,
@@ -47,46 +45,36 @@ impl Server for ApiLink<'_> {
     }
 
     fn owner_of(&self, token: TokenId) -> Option<UserId> {
-        let mut after = String::new();
-        loop {
-            let (name, is_owner) = self.shell.step_in_turn(self.conn, |node, _| {
-                let (storage, mut last) = (&node.log_engine()?.storage, None);
-                for (name, account) in storage.accounts_after(&after, ACCOUNTS_AT_ONCE) {
-                    if account.token(&token, storage.log_time_ms()) == Some(false) {
-                        return Some((name.clone(), true));
-                    }
-                    last = Some(name);
-                }
-                Some((last?.clone(), false))
-            })?;
-            if is_owner {
-                return Some(name);
-            }
-            after = name.into();
-        }
+        self.shell.look_in_turn(self.conn, |node| {
+            let storage = &node.log_engine()?.storage;
+            let mut holders = storage.people.accounts().tagged(&Tag::Token(token));
+            let owner = holders
+                .find(|(_, known)| known.token(&token, storage.log_time_ms()) == Some(false));
+            owner.map(|(name, _)| name.clone())
+        })
     }
 
     fn is_plain_room(&self, room: &str) -> bool {
-        self.shell.step_in_turn(self.conn, |node, _| {
+        self.shell.look_in_turn(self.conn, |node| {
             node.engine.has_room(&node.core, room)
                 && !node.log_engine().is_some_and(|log| log.storage.rooms.is_title_of_other(room))
         })
     }
 
     fn is_deleted(&self, room: &str) -> bool {
-        self.shell.step_in_turn(self.conn, |node, _| {
+        self.shell.look_in_turn(self.conn, |node| {
             node.log_engine().is_some_and(|log| log.storage.rooms.is_deleted(room))
         })
     }
 
     fn salt_of(&self, name: &str) -> Option<TokenId> {
-        self.shell.step_in_turn(self.conn, |node, _| {
+        self.shell.look_in_turn(self.conn, |node| {
             Some(node.log_engine()?.storage.account(name)?.linked.as_ref()?.salt)
         })
     }
 
     fn webhook(&self, name: &str, secret: &Token) -> Option<(Token, Name)> {
-        let webhooks: Vec<_> = self.shell.step_in_turn(self.conn, |node, _| {
+        let webhooks: Vec<_> = self.shell.look_in_turn(self.conn, |node| {
             let account = node.log_engine()?.storage.account(name)?;
             Some(account.webhooks().map(|(id, webhook)| (id, webhook.clone())).collect())
         })?;
@@ -97,7 +85,7 @@ impl Server for ApiLink<'_> {
     }
 
     fn imported(&self, ids: BTreeSet<SlackId>) -> Imported {
-        self.shell.step_in_turn(self.conn, |node, _| {
+        self.shell.look_in_turn(self.conn, |node| {
             let name_of =
                 |id: &SlackId| Overview(&node.log_engine()?.storage).imported_from_slack(id);
             ids.into_iter().filter_map(|id| name_of(&id).map(|name| (id, name))).collect()
@@ -105,7 +93,7 @@ impl Server for ApiLink<'_> {
     }
 
     fn room_named(&self, reader: &str, typed: &str) -> Option<RoomId> {
-        self.shell.step_in_turn(self.conn, |node, _| {
+        self.shell.look_in_turn(self.conn, |node| {
             let storage = &node.log_engine()?.storage;
             let is_known = |room: &str| {
                 node.engine.has_room(&node.core, room)
@@ -118,15 +106,21 @@ impl Server for ApiLink<'_> {
     }
 
     fn is_member(&self, user: &str, room: &str) -> bool {
-        self.shell.step_in_turn(self.conn, |node, _| {
+        self.shell.look_in_turn(self.conn, |node| {
             node.log_engine()
                 .is_some_and(|engine| engine.storage.rights().members(room).contains(user))
         })
     }
 
+    fn rooms_of(&self, user: &str) -> BTreeSet<RoomId> {
+        self.shell.look_in_turn(self.conn, |node| {
+            node.log_engine().map_or_default(|engine| engine.storage.rights().memberships(user))
+        })
+    }
+
     fn title_of(&self, room: &str) -> (String, bool) {
         self.shell
-            .step_in_turn(self.conn, |node, _| {
+            .look_in_turn(self.conn, |node| {
                 let rooms = &node.log_engine()?.storage.rooms;
                 Some((rooms.about(room).title.clone(), rooms.is_private(room)))
             })
@@ -134,7 +128,7 @@ impl Server for ApiLink<'_> {
     }
 
     fn message_with(&self, file: u64) -> Option<(RoomId, u64)> {
-        self.shell.step_in_turn(self.conn, |node, _| {
+        self.shell.look_in_turn(self.conn, |node| {
             let (room, index) = node.log_engine()?.storage.files.file(file)?.message()?;
             Some((room.into(), index))
         })
@@ -145,20 +139,20 @@ impl Server for ApiLink<'_> {
     }
 
     fn id_at_slack(&self, named: Named, name: &str) -> Option<String> {
-        self.shell.step_in_turn(self.conn, |node, _| {
+        self.shell.look_in_turn(self.conn, |node| {
             Overview(&node.log_engine()?.storage).id_at_slack(named, name)
         })
     }
 
     fn token_ids(&self, name: &str) -> Vec<TokenId> {
-        let status = self.shell.step_in_turn(self.conn, |node, _| {
+        let status = self.shell.look_in_turn(self.conn, |node| {
             Some(node.log_engine()?.storage.account(name)?.status(name))
         });
         status.into_iter().flat_map(|account| account.tokens).map(|token| token.id).collect()
     }
 
     fn log_since(&self, left_ms: u64) -> Option<LogSince> {
-        self.shell.step_in_turn(self.conn, |node, _| {
+        self.shell.look_in_turn(self.conn, |node| {
             let engine = node.log_engine()?;
             let (messages, after_ms) = (&engine.storage.messages, left_ms.saturating_add(1));
             let up_to = |ms: u64| messages.oldest(End::LastStampedBefore(ms.saturating_add(1)));

@@ -158,6 +158,18 @@ impl Shell {
         })
     }
 
+    /// The same for a reader that changes nothing, and so needs no step. A look is shorter than a CHAT, so a client does not queue for it.
+    pub(super) fn look_in_turn<R>(
+        &self,
+        conn: &TCPConnection,
+        look: impl FnOnce(&ServerNode) -> R,
+    ) -> R {
+        let turn = self.combiner.line_up(conn.party(), true);
+        let node = self.node.lock();
+        drop(turn);
+        look(&node)
+    }
+
     /// Passes the frames of one read to the node, in steps of about [`STEP_TIME`](super::stepping::STEP_TIME). Between
     /// two steps other threads can take the lock. If a frame has to wait, the reader stops here, without the lock,
     /// until the node resumes it.

@@ -1,5 +1,7 @@
 //! How the [workers](crate::server::workers) reach the node. The node's lock and [`Shell::step`] are private to `threads`, so a worker has
-//! only these two methods, and cannot hold the lock longer than one call.
+//! only these methods, and cannot hold the lock longer than one call.
+
+use std::time::Instant;
 
 use parking_lot::MutexGuard;
 
@@ -24,6 +26,25 @@ impl Shell {
         let result = body(engine, core);
         MutexGuard::unlock_fair(node);
         result
+    }
+
+    /// Runs `find` under the node's lock after each step, until it finds something or the `deadline` passes. Each step wakes the caller,
+    /// so this is for short waits.
+    pub(in crate::server) fn wait_for_engine<R>(
+        &self,
+        deadline: Instant,
+        find: impl Fn(&LogEngine) -> Option<R>,
+    ) -> Option<R> {
+        let mut node = self.node.lock();
+        loop {
+            let found = find(parts(&mut node).0);
+            if found.is_some()
+                || self.threads.is_stopped()
+                || self.stepped.wait_until(&mut node, deadline).timed_out()
+            {
+                return found;
+            }
+        }
     }
 
     /// Runs `body` as one [step](Self::step), for a worker that sends a message or appends an entry.

@@ -86,15 +86,15 @@ pub(super) struct StepCombiner {
 }
 
 impl StepCombiner {
-    /// Waits until a reader of `party` may compete for the node's lock. `is_chat`: its next frame is a CHAT.
+    /// Waits until a reader of `party` may compete for the node's lock. `is_short`: it brings a CHAT, or only looks.
     pub(super) fn line_up(
         &self,
         party: Option<Party>,
-        is_chat: bool,
+        is_short: bool,
     ) -> Option<MutexGuard<'_, ()>> {
         match party {
             None => Some(self.strangers.lock()),
-            Some(Party::Client) if !is_chat => Some(self.clients.lock()),
+            Some(Party::Client) if !is_short => Some(self.clients.lock()),
             Some(Party::Client | Party::Server) => None,
         }
     }

@@ -15,7 +15,7 @@ use roundtable::storage::history::{Block, BlockId, BlockSource, BlockStore, Job,
 
 mod checks;
 
-/// A cache that holds a page of HISTORY with the simulator's messages, in bytes.
+/// A cache that holds most pages of HISTORY with the simulator's messages, in bytes.
 const PAGE_CACHE_BYTES: usize = 32 << 10;
 
 /// What the simulator knows about the store of a machine. The blocks are on its disk.

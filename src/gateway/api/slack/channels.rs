@@ -1,21 +1,22 @@
 //! The methods that list, describe, create, open, rename and archive conversations, and `conversations.setTopic`.
 
-use std::collections::BTreeMap;
-
+use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::Method;
 use super::failure::{Failure, Outcome};
 use super::ids::Ids;
 use super::mrkdwn::escaped;
+use super::{Method, item};
+use crate::domain::UserId;
 use crate::domain::ids::{conversation, partner, partners};
 use crate::domain::letters::is_letter;
-use crate::domain::{RoomId, UserId};
 use crate::gateway::api::ApiError;
 use crate::gateway::api::rooms::account_name;
 use crate::gateway::slack_text::with_names;
 use crate::protocol::content::membership::{Listing, RoomChange};
-use crate::protocol::content::{Create, ListedRoom, RoomList, StatusRequest, Topic, TopicChange};
+use crate::protocol::content::{
+    Create, ListedRoom, Role, RoomList, RoomsRequest, Topic, TopicChange,
+};
 use crate::protocol::{Cause, Request};
 
 /// The most partners of a conversation. With the bot, a group has 50 members.
@@ -49,32 +50,84 @@ pub(super) fn name_of(room_id: &str, title: &str) -> String {
     if title.is_empty() { room_id } else { title }.to_lowercase().replace(' ', "-")
 }
 
-fn view(ids: &Ids, room: &ListedRoom, topic: &Topic) -> Value {
-    let id = ids.channel(&room.room_id);
+#[derive(Serialize)]
+#[serde(untagged)]
+enum ChannelView {
+    Direct {
+        created: u64,
+        id: String,
+        is_archived: bool,
+        is_im: bool,
+        is_org_shared: bool,
+        user: String,
+    },
+    Room(RoomView),
+}
+
+#[derive(Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "Slack's fields")]
+struct RoomView {
+    created: u64,
+    id: String,
+    is_archived: bool,
+    is_channel: bool,
+    is_ext_shared: bool,
+    is_general: bool,
+    is_group: bool,
+    is_im: bool,
+    is_member: bool,
+    is_mpim: bool,
+    is_org_shared: bool,
+    is_private: bool,
+    is_shared: bool,
+    name: String,
+    name_normalized: String,
+    num_members: u64,
+    purpose: TopicView,
+    topic: TopicView,
+}
+
+#[derive(Serialize)]
+struct TopicView {
+    creator: String,
+    last_set: u64,
+    value: String,
+}
+
+fn view(ids: &Ids, room: &ListedRoom, topic: &Topic) -> ChannelView {
+    let (id, created, is_org_shared) = (ids.channel(&room.room_id), 0, false);
     if let Some(other) = partner(&room.room_id, &ids.own) {
-        return json!({ "id": id, "is_im": true, "is_archived": false, "is_org_shared": false, "created": 0, "user": ids.user(other) });
+        let user = ids.user(other);
+        return ChannelView::Direct {
+            created,
+            id,
+            is_archived: false,
+            is_im: true,
+            is_org_shared,
+            user,
+        };
     }
-    let setter = if topic.by.is_empty() { String::new() } else { ids.user(&topic.by) };
-    let name = name_of(&room.room_id, &room.title);
-    json!({
-        "id": id,
-        "name": name,
-        "name_normalized": name,
-        "is_channel": !room.group,
-        "is_group": false,
-        "is_im": false,
-        "is_mpim": room.group,
-        "is_private": room.private,
-        "is_archived": is_archived(room),
-        "is_general": room.default,
-        "is_member": room.followed,
-        "num_members": room.members,
-        "is_shared": false,
-        "is_ext_shared": false,
-        "is_org_shared": false,
-        "created": 0,
-        "topic": { "value": escaped(&with_names(&topic.text)), "creator": setter, "last_set": topic.at_ms / 1000 },
-        "purpose": { "value": escaped(&with_names(&room.description)), "creator": "", "last_set": 0 },
+    let creator = if topic.by.is_empty() { String::new() } else { ids.user(&topic.by) };
+    let (name, shown) = (name_of(&room.room_id, &room.title), |text| escaped(&with_names(text)));
+    ChannelView::Room(RoomView {
+        created,
+        id,
+        is_archived: is_archived(room),
+        is_channel: !room.group,
+        is_ext_shared: false,
+        is_general: room.default,
+        is_group: false,
+        is_im: false,
+        is_member: room.followed,
+        is_mpim: room.group,
+        is_org_shared,
+        is_private: room.private,
+        is_shared: false,
+        name: name.clone(),
+        name_normalized: name,
+        num_members: room.members,
+        purpose: TopicView { creator: String::new(), last_set: 0, value: shown(&room.description) },
+        topic: TopicView { creator, last_set: topic.at_ms / 1000, value: shown(&topic.text) },
     })
 }
 
@@ -210,7 +263,7 @@ pub(super) fn archive(method: &mut Method) -> Outcome<Value> {
 }
 
 pub(super) fn list(method: &mut Method) -> Outcome<Value> {
-    page(method, |_| true)
+    page(method, None)
 }
 
 /// `users.conversations`: those of the bot's visible rooms of which a user is a member.
@@ -219,12 +272,50 @@ pub(super) fn of_user(method: &mut Method) -> Outcome<Value> {
         Some(id) => method.person(&id)?.name,
         None => method.ids.own.as_str().into(),
     };
-    let server = method.bot.client.server;
-    page(method, |room| partner(room, &user).is_some() || server.is_member(&user, room))
+    page(method, Some(user))
 }
 
-/// A page of the rooms that the bot can list, and whose ids `are_wanted`.
-fn page(method: &mut Method, are_wanted: impl Fn(&str) -> bool) -> Outcome<Value> {
+/// Adds the wanted rooms from the pages of `request` to `rooms`, until these are more than `limit`.
+fn read_pages(
+    method: &mut Method,
+    request: impl Fn(String) -> Request,
+    (is_wanted, limit): (impl Fn(&ListedRoom) -> bool, usize),
+    rooms: &mut Vec<ListedRoom>,
+) -> Outcome<()> {
+    let (mut after, most) =
+        (Some(method.args.text("cursor").unwrap_or_default()), rooms.len() + limit);
+    while let Some(name) = after.filter(|_| rooms.len() <= most) {
+        let page: RoomList = method.bot.fetch(request(name))?;
+        rooms.extend(page.rooms.into_iter().filter(&is_wanted));
+        after = page.next;
+    }
+    Ok(())
+}
+
+/// The same for the rooms of the member `user`, without conversations.
+fn read_memberships(
+    method: &mut Method,
+    user: &str,
+    (is_wanted, limit): (impl Fn(&ListedRoom) -> bool, usize),
+    rooms: &mut Vec<ListedRoom>,
+) -> Outcome<()> {
+    let after = method.args.text("cursor").unwrap_or_default();
+    for room_id in
+        method.bot.client.server.rooms_of(user).iter().filter(|id| id.as_str() > after.as_str())
+    {
+        match method.bot.listed(room_id) {
+            Err(error) if error.code() == "NOT_ALLOWED" => {}
+            room => rooms.extend(Some(room?).filter(|room| !room.group && is_wanted(room))),
+        }
+        if rooms.len() > limit {
+            break;
+        }
+    }
+    Ok(())
+}
+
+/// A page of the rooms that the bot can list. With a `member`, only that user's.
+fn page(method: &mut Method, member: Option<UserId>) -> Outcome<Value> {
     let (limit, mut types) = (method.args.limit(100)?, method.args.words("types"));
     if types.is_empty() {
         types.push("public_channel".into());
@@ -235,34 +326,47 @@ fn page(method: &mut Method, are_wanted: impl Fn(&str) -> bool) -> Outcome<Value
     }
     let skips_archived = method.args.flag("exclude_archived") == Some(true);
     let is_wanted = |room: &ListedRoom| {
-        types.iter().any(|wanted| wanted == type_of(room))
-            && !(skips_archived && is_archived(room))
-            && are_wanted(&room.room_id)
+        types.iter().any(|wanted| wanted == type_of(room)) && !(skips_archived && is_archived(room))
     };
     method.bot.catch_up()?;
-    let mut rooms = BTreeMap::new();
-    // The directory has no conversations, and the account's own list has only its rooms.
-    let has_conversations = types.iter().any(|wanted| wanted.ends_with("im"));
-    for is_own_list in [false].into_iter().chain(has_conversations.then_some(true)) {
-        let (mut after, mut count) = (Some(method.args.text("cursor").unwrap_or_default()), 0);
-        while let Some(name) = after.filter(|_| count <= limit) {
-            let page: RoomList = method.bot.fetch(if is_own_list {
-                Request::Rooms(StatusRequest { after: Some(name).filter(|name| !name.is_empty()) })
-            } else {
-                Request::Directory(Listing { after: name, ..Listing::default() })
-            })?;
-            for room in page.rooms.into_iter().filter(is_wanted) {
-                rooms.insert(room.room_id.clone(), room);
-                count += 1;
-            }
-            after = page.next;
+    let (mut rooms, own, server) = (Vec::new(), method.ids.own.clone(), method.bot.client.server);
+    let has = |name: &str| types.iter().any(|wanted| wanted == name);
+    if has("public_channel") || has("private_channel") {
+        // Only an admin sees the private rooms of others.
+        if member.is_none()
+            && (has("public_channel") || method.bot.person(&own)?.role == Some(Role::Admin))
+        {
+            let request = |after| Request::Directory(Listing { after, ..Listing::default() });
+            read_pages(method, request, (is_wanted, limit), &mut rooms)?;
+        } else {
+            read_memberships(
+                method,
+                member.as_deref().unwrap_or(&own),
+                (is_wanted, limit),
+                &mut rooms,
+            )?;
         }
     }
-    let next =
-        rooms.keys().nth(limit - 1).filter(|_| rooms.len() > limit).map_or("", RoomId::as_str);
-    let channels: Vec<_> =
-        rooms.values().take(limit).map(|room| view(&method.ids, room, &Topic::default())).collect();
-    Ok(json!({ "channels": channels, "response_metadata": { "next_cursor": next } }))
+    if has("im") || has("mpim") {
+        let only_groups = !has("im");
+        let request = |after| {
+            Request::Rooms(RoomsRequest { after: Some(after), only_groups, without_members: false })
+        };
+        let is_in = |user: &UserId, room: &str| {
+            partner(room, user).is_some() || server.is_member(user, room)
+        };
+        let is_conversation = |room: &ListedRoom| {
+            type_of(room).ends_with("im")
+                && is_wanted(room)
+                && member.iter().all(|user| is_in(user, &room.room_id))
+        };
+        read_pages(method, request, (is_conversation, limit), &mut rooms)?;
+    }
+    rooms.sort_by(|first, second| first.room_id.cmp(&second.room_id));
+    let next = if rooms.len() > limit { rooms[limit - 1].room_id.as_str() } else { "" };
+    let shown = |room| item(&view(&method.ids, room, &Topic::default()));
+    method.lists.insert("channels", rooms.iter().take(limit).map(shown).collect());
+    Ok(json!({ "response_metadata": { "next_cursor": next } }))
 }
 
 pub(super) fn open(method: &mut Method) -> Outcome<Value> {

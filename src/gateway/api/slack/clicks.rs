@@ -66,7 +66,7 @@ impl Ids<'_> {
         let asked = EventsRequest {
             after: is_direct.then_some(after),
             rooms: Some([(room_id.into(), after)].into()),
-            joins: false,
+            ..EventsRequest::default()
         };
         let page: EventPage = content_of(feed.ask(Request::Events(asked))?)?;
         let found = page.events.iter().find(|event| event.index == index);

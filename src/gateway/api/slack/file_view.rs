@@ -1,4 +1,4 @@
-//! A file as Slack shows it. Its type is only reported: the headers of a download never depend on a file's name.
+//! A file as Slack shows it.
 
 use serde_json::{Value, json};
 
@@ -7,24 +7,13 @@ use super::ids::{Ids, TEAM, ts};
 use crate::protocol::Message;
 use crate::protocol::content::{SharedFile, Update};
 
-/// The server recognises these by their bytes, so a name alone does not make a file one of them.
-const RECOGNISED: [&str; 4] = ["image/png", "image/jpeg", "image/gif", "image/webp"];
-const BINARY: &str = "application/octet-stream";
-
-/// The `mimetype` and the `filetype` of a file with this `name`. `media` is the type that its bytes have shown. Slack has names of its
-/// own for some endings, but released programs get the ending.
-pub(super) fn types_of(name: &str, media: Option<&str>) -> (String, String) {
-    let ending = name.rsplit_once('.').map_or("binary", |(_, ending)| ending).to_lowercase();
-    let named = mime_guess::from_ext(&ending).first_raw().filter(|name| !RECOGNISED.contains(name));
-    (media.or(named).unwrap_or(BINARY).into(), ending)
-}
-
 impl Ids<'_> {
     /// A file of `msg`. A file belongs to one message, so it has one share.
     pub(super) fn file(&self, shared: &SharedFile, msg: &Message, details: &Update) -> Value {
-        let SharedFile { file, upload, media } = shared;
+        let SharedFile { file, upload, .. } = shared;
         let (seconds, user) = (msg.timestamp.unwrap_or_default() / 1000, self.user(&msg.sender_id));
-        let (mimetype, filetype) = types_of(&upload.name, media.as_deref());
+        // Slack has names of its own for some endings, but released programs get the ending.
+        let (mimetype, filetype) = (shared.media_type(), shared.ending());
         let address = format!("{}/api/v1/files/{file}", self.base);
         let (channel, (title, is_private)) =
             (self.channel(&msg.room_id), self.server.title_of(&msg.room_id));
@@ -69,26 +58,5 @@ impl Ids<'_> {
         });
         view[list] = json!([channel]);
         view
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn bytes_count_before_a_name() {
-        for (name, media, expected) in [
-            ("Report.PDF", None, "application/pdf pdf"),
-            ("a.csv", None, "text/csv csv"),
-            ("a.b.txt", None, "text/plain txt"),
-            ("photo.png", Some("image/jpeg"), "image/jpeg png"),
-            ("no-picture.png", None, "application/octet-stream png"),
-            ("Makefile", None, "application/octet-stream binary"),
-            ("a.unheard", None, "application/octet-stream unheard"),
-        ] {
-            let (mimetype, filetype) = types_of(name, media);
-            assert_eq!(format!("{mimetype} {filetype}"), expected);
-        }
     }
 }

@@ -1,10 +1,11 @@
 //! `conversations.history` and `conversations.replies`. A cursor is the index of a message.
 
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use super::Method;
 use super::failure::{Failure, Outcome};
 use super::ids::moment_of;
+use super::{Method, item};
 use crate::domain::Index;
 use crate::domain::checked::NUMBER_MAX;
 use crate::gateway::period::first_index_since;
@@ -90,11 +91,12 @@ impl Method<'_, '_> {
             .map(|index| index.ok_or_else(|| Failure::new("invalid_cursor", "use next_cursor")))
             .transpose()
     }
-}
 
-fn answer(messages: Vec<Value>, next: Option<Index>) -> Value {
-    let cursor = next.map_or_default(|index| index.to_string());
-    json!({ "messages": messages, "has_more": next.is_some(), "response_metadata": { "next_cursor": cursor } })
+    fn page_of(&mut self, messages: Vec<Box<RawValue>>, next: Option<Index>) -> Value {
+        self.lists.insert("messages", messages);
+        let cursor = next.map_or_default(|index| index.to_string());
+        json!({ "has_more": next.is_some(), "response_metadata": { "next_cursor": cursor } })
+    }
 }
 
 /// The newest first, without replies.
@@ -123,22 +125,22 @@ pub(super) fn of_channel(method: &mut Method) -> Outcome<Value> {
         for msg in page.iter().rev() {
             let details = method.details_of(msg);
             if msg.seq < Some(first) {
-                return Ok(answer(messages, None));
+                return Ok(method.page_of(messages, None));
             }
             if period.contains(moment_in(&details)) {
                 if messages.len() >= limit || bytes >= TEXTS_BYTES_MAX {
-                    return Ok(answer(messages, before));
+                    return Ok(method.page_of(messages, before));
                 }
                 bytes += msg.content.text().len();
-                messages.push(method.ids.message(msg, &details));
+                messages.push(item(&method.ids.message_view(msg, &details)));
             }
             before = msg.seq;
         }
         if !has_more {
-            return Ok(answer(messages, None));
+            return Ok(method.page_of(messages, None));
         }
     }
-    Ok(answer(messages, before))
+    Ok(method.page_of(messages, before))
 }
 
 /// The root, and then its replies.
@@ -158,15 +160,15 @@ pub(super) fn of_thread(method: &mut Method) -> Outcome<Value> {
             let details = method.details_of(msg);
             if details.thread.is_none() || period.contains(moment_in(&details)) {
                 if messages.len() >= limit || bytes >= TEXTS_BYTES_MAX {
-                    return Ok(answer(messages, asked.after));
+                    return Ok(method.page_of(messages, asked.after));
                 }
                 bytes += msg.content.text().len();
-                messages.push(method.ids.message(msg, &details));
+                messages.push(item(&method.ids.message_view(msg, &details)));
             }
             asked.after = msg.seq;
         }
         if page.next.is_none() {
-            return Ok(answer(messages, None));
+            return Ok(method.page_of(messages, None));
         }
         asked.after = page.next;
     }

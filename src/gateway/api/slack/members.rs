@@ -14,7 +14,7 @@ pub(super) fn list(method: &mut Method) -> Outcome<Value> {
     let room = method.room("channel")?;
     method.bot.outline(&room)?;
     let Some((first, second)) = partners(&room) else {
-        return users::page(method, &room, |ids, person| ids.user(&person.name).into());
+        return users::page(method, &room, |ids, person| super::item(&ids.user(&person.name)));
     };
     let mut members = vec![method.ids.user(first), method.ids.user(second)];
     members.dedup();

@@ -20,6 +20,9 @@ const ROOMS_MAX: usize = 20;
 const ROOM_BYTES_MAX: usize = 256;
 
 pub(super) fn escaped(text: &str) -> String {
+    if memchr::memchr3(b'&', b'<', b'>', text.as_bytes()).is_none() {
+        return text.into();
+    }
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 

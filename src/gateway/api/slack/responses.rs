@@ -1,12 +1,9 @@
 //! The `response_url` of a slash command or a click.
 
-use std::collections::BTreeSet;
-
 use serde_json::{Value, json};
 
 use super::arguments::{Arguments, object};
 use super::failure::{Failure, Outcome};
-use super::ids::Ids;
 use super::socket::redeem;
 use super::{Method, base_of, chat};
 use crate::gateway::api::call::Call;
@@ -22,10 +19,8 @@ pub(super) fn is_public(args: &Arguments) -> bool {
 pub(super) fn respond(call: &mut Call, ticket: &str) -> Outcome<Answer> {
     let ((token, id), base) = (redeem(call, ticket)?, base_of(call));
     let (bot, body) = call.bot_and_body(token)?;
-    let ids = Ids::new(bot.client.server, &bot.name, base);
     let args = bot.client.seats.parse(&body, object)?.into();
-    let answer =
-        Method { bot, args, ids, warnings: BTreeSet::new() }.run(|method| reply(method, id))?;
+    let answer = Method::new(bot, args, base).run(|method| reply(method, id))?;
     Ok(json(200, &answer).into())
 }
 

@@ -7,7 +7,6 @@
 //! The bot keeps no position, so the log has one for its account. A new connection takes the delivery over, and goes on from there. An older
 //! connection of the same bot then stands by, until the newer one is lost. So events arrive at least once, and two copies of a bot do not both answer.
 
-use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 
@@ -19,7 +18,7 @@ use super::failure::{Failure, Outcome};
 use super::ids::{Ids, id_of};
 use super::unsettled::Unsettled;
 use super::{Method, responses, ticket};
-use crate::domain::{Index, RoomId, Token};
+use crate::domain::{Index, Token};
 use crate::gateway::api::call::Call;
 use crate::gateway::api::commands::Reply;
 use crate::gateway::api::feed::{Command, Feed};
@@ -29,7 +28,7 @@ use crate::gateway::web::response::Response;
 use crate::network::web_socket::{self, Unwrapper};
 use crate::protocol::Request;
 use crate::protocol::content::bots::{
-    Delivered, Deliverer, DeliveryStatus, EventPage, EventsRequest, Invocation, RoomKind, Trigger,
+    Delivered, Deliverer, DeliveryStatus, EventPage, EventsRequest, Invocation, OwnRooms, Trigger,
 };
 
 /// The purpose of the ticket in a socket's address: this, and the chat's address in hexadecimal digits. The SDKs leave the port out of the
@@ -164,7 +163,7 @@ struct Socket<'a, 'b> {
     /// `None` while another connection delivers the events.
     events: Option<Unsettled>,
     /// The bot's rooms, from the first page on.
-    rooms: Option<BTreeMap<RoomId, RoomKind>>,
+    rooms: Option<OwnRooms>,
     stored_at: Instant,
     /// When the last ping was sent, and whether it was answered.
     pinged: (Instant, bool),
@@ -251,8 +250,8 @@ impl Socket<'_, '_> {
     fn read_page(&mut self) -> Outcome<()> {
         let asked = EventsRequest {
             after: self.events.as_ref().map(|events| events.read),
-            rooms: None,
             joins: true,
+            ..EventsRequest::default()
         };
         let is_standing_by = self.events.is_none();
         self.feed.read_every = if is_standing_by { STANDBY_READ_EVERY } else { READ_EVERY };
@@ -281,8 +280,9 @@ impl Socket<'_, '_> {
 
     fn deliver(&mut self, page: EventPage) {
         let Some(events) = &mut self.events else { return };
+        let rooms = page.rooms.unwrap_or_default();
         for happened in &page.events {
-            let envelopes = self.ids.envelopes(happened, &page.rooms, page.log_time);
+            let envelopes = self.ids.envelopes(happened, &rooms, page.log_time);
             envelopes.all.iter().for_each(|envelope| self.wire.put(envelope));
             if !envelopes.all.is_empty() {
                 events.push(happened.index, envelopes.is_personal, Instant::now());
@@ -290,10 +290,10 @@ impl Socket<'_, '_> {
         }
         events.read = events.read.max(page.until);
         // With an older position, the next connection would send the earlier messages of a new room.
-        if self.rooms.as_ref().is_some_and(|former| *former != page.rooms) {
+        if self.rooms.as_ref().is_some_and(|former| *former != rooms) {
             events.progress = Some(true);
         }
-        self.rooms = Some(page.rooms);
+        self.rooms = Some(rooms);
     }
 
     fn ping(&mut self) -> Outcome<()> {

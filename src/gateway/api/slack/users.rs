@@ -1,10 +1,12 @@
 //! `auth.test`, `team.info`, `bots.info` and `users.*`.
 
+use serde::Serialize;
+use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use super::Method;
 use super::failure::{Failure, Outcome};
 use super::ids::{Ids, TEAM, id_of, name_in};
+use super::{Method, item};
 use crate::protocol::Request;
 use crate::protocol::content::home::{HomeAnswer, HomeRequest};
 use crate::protocol::content::membership::Listing;
@@ -39,38 +41,69 @@ pub(super) fn team(method: &mut Method) -> Outcome<Value> {
     )
 }
 
-fn view(ids: &Ids, person: &Person) -> Value {
+#[derive(Serialize)]
+#[expect(clippy::struct_excessive_bools, reason = "Slack's fields")]
+struct UserView<'a> {
+    deleted: bool,
+    id: String,
+    is_admin: bool,
+    is_app_user: bool,
+    is_bot: bool,
+    is_owner: bool,
+    is_primary_owner: bool,
+    is_restricted: bool,
+    is_ultra_restricted: bool,
+    name: &'a str,
+    profile: ProfileView<'a>,
+    real_name: &'a str,
+    team_id: &'static str,
+    updated: u64,
+}
+
+#[derive(Serialize)]
+struct ProfileView<'a> {
+    avatar_hash: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bot_id: Option<String>,
+    display_name: &'a str,
+    display_name_normalized: String,
+    real_name: &'a str,
+    real_name_normalized: String,
+    status_emoji: &'static str,
+    status_text: &'a str,
+    team: &'static str,
+}
+
+fn view<'a>(ids: &Ids, person: &'a Person) -> UserView<'a> {
     let shown =
         if person.display_name.is_empty() { person.name.as_str() } else { &person.display_name };
-    let mut profile = json!({
-        "real_name": shown,
-        "display_name": shown,
-        "real_name_normalized": deunicode::deunicode(shown),
-        "display_name_normalized": deunicode::deunicode(shown),
-        "avatar_hash": "",
-        "status_text": person.status,
-        "status_emoji": "",
-        "team": TEAM,
-    });
-    if person.bot {
-        profile["bot_id"] = id_of('B', &person.name).into();
+    let normalized = deunicode::deunicode(shown);
+    UserView {
+        deleted: person.disabled,
+        id: ids.user(&person.name),
+        is_admin: person.role == Some(Role::Admin),
+        is_app_user: false,
+        is_bot: person.bot,
+        is_owner: false,
+        is_primary_owner: false,
+        is_restricted: person.role == Some(Role::Guest),
+        is_ultra_restricted: false,
+        name: &person.name,
+        profile: ProfileView {
+            avatar_hash: "",
+            bot_id: person.bot.then(|| id_of('B', &person.name)),
+            display_name: shown,
+            display_name_normalized: normalized.clone(),
+            real_name: shown,
+            real_name_normalized: normalized,
+            status_emoji: "",
+            status_text: &person.status,
+            team: TEAM,
+        },
+        real_name: shown,
+        team_id: TEAM,
+        updated: 0,
     }
-    json!({
-        "id": ids.user(&person.name),
-        "team_id": TEAM,
-        "name": person.name,
-        "real_name": shown,
-        "deleted": person.disabled,
-        "is_bot": person.bot,
-        "is_admin": person.role == Some(Role::Admin),
-        "is_restricted": person.role == Some(Role::Guest),
-        "is_ultra_restricted": false,
-        "is_owner": false,
-        "is_primary_owner": false,
-        "is_app_user": false,
-        "updated": 0,
-        "profile": profile,
-    })
 }
 
 impl Method<'_, '_> {
@@ -114,8 +147,8 @@ pub(super) fn bot(method: &mut Method) -> Outcome<Value> {
 
 pub(super) fn info(method: &mut Method) -> Outcome<Value> {
     if method.args.text("user").is_none() && method.args.text("users").is_some() {
-        let users: Vec<_> =
-            method.people("users")?.iter().map(|person| view(&method.ids, person)).collect();
+        let people = method.people("users")?;
+        let users: Vec<_> = people.iter().map(|person| view(&method.ids, person)).collect();
         return Ok(json!({ "users": users }));
     }
     let person = method.person(&method.args.required("user")?)?;
@@ -126,7 +159,7 @@ pub(super) fn info(method: &mut Method) -> Outcome<Value> {
 pub(super) fn page(
     method: &mut Method,
     room: &str,
-    shown: impl Fn(&Ids, &Person) -> Value,
+    shown: impl Fn(&Ids, &Person) -> Box<RawValue>,
 ) -> Outcome<Value> {
     let (limit, mut people) = (method.args.limit(1000)?, Vec::new());
     let mut after = Some(method.args.text("cursor").unwrap_or_default());
@@ -138,11 +171,11 @@ pub(super) fn page(
         after = page.next;
     }
     let next = if people.len() > limit { &*people[limit - 1].name } else { "" };
-    let members: Vec<_> =
-        people.iter().take(limit).map(|person| shown(&method.ids, person)).collect();
-    Ok(json!({ "members": members, "response_metadata": { "next_cursor": next } }))
+    let members = people.iter().take(limit).map(|person| shown(&method.ids, person));
+    method.lists.insert("members", members.collect());
+    Ok(json!({ "response_metadata": { "next_cursor": next } }))
 }
 
 pub(super) fn list(method: &mut Method) -> Outcome<Value> {
-    page(method, "", view)
+    page(method, "", |ids, person| item(&view(ids, person)))
 }

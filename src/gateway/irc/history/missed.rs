@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use super::{Fault, Lines, Place, Range, without_events};
 use crate::gateway::irc::reply::time_text;
 use crate::gateway::irc::session::{Halt, Session};
-use crate::protocol::content::Position;
+use crate::protocol::content::{Position, StatsRequest};
 use crate::protocol::{Message, Post, TextKind};
 
 /// The most missed messages of one target.
@@ -70,7 +70,7 @@ impl Session<'_> {
     /// Adds the private messages that the user has missed.
     pub(in crate::gateway::irc) fn add_missed_conversations(&mut self) -> Result<(), Halt> {
         let Some(since) = self.missed.as_ref().map(|missed| missed.since) else { return Ok(()) };
-        for room in self.statistics()? {
+        for room in self.statistics(StatsRequest { after: None, since: Some(since) }, None)? {
             let target = self.target_of(&room.room_id);
             if !target.starts_with('#') && room.last_ms > Some(since) {
                 self.add_missed(&target, None)?;

@@ -3,6 +3,7 @@
 //! No message changes a count. A count is the number of messages after an index, which the blocks of the history tell.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -58,6 +59,10 @@ pub(crate) struct Marks {
     announcements: announcements::Announcements,
     /// The accounts whose clients are not told of a change yet. No part of the replicated state.
     changed: BTreeSet<UserId>,
+    /// The same for the accounts that have gained or lost a room, or a right.
+    relisted: BTreeSet<UserId>,
+    /// The same for the rooms that their followers may see differently now.
+    redescribed: BTreeSet<RoomId>,
     /// The same for the rooms that have gained or lost a follower.
     changed_rooms: BTreeSet<RoomId>,
     /// The same for the rooms whose announcements have changed.
@@ -137,6 +142,7 @@ impl Marks {
         let is_news = if follows { users.insert(user.into()) } else { users.remove(user) };
         self.changed_rooms.extend(is_news.then(|| room_id.into()));
         self.moved.extend(is_news.then(|| user.into()));
+        self.relisted.extend(is_news.then(|| user.into()));
         if users.is_empty() {
             self.followers.remove(room_id);
         }
@@ -190,13 +196,15 @@ impl Marks {
 
     /// The rights of `user` in its rooms may have changed.
     pub(super) fn note_changed(&mut self, user: &str) {
-        self.changed.extend(self.by_user.contains_key(user).then(|| user.into()));
+        if self.by_user.contains_key(user) {
+            self.changed.insert(user.into());
+            self.relisted.insert(user.into());
+        }
     }
 
     /// The followers of `room_id` may see it differently now, or not at all.
     pub(super) fn note_access_changed(&mut self, room_id: &str) {
-        let followers = self.followers_of(room_id).clone();
-        self.changed.extend(followers);
+        self.redescribed.insert(room_id.into());
     }
 
     /// Whether `room_id` is on the list of `user`.
@@ -209,6 +217,16 @@ impl Marks {
         std::mem::take(&mut self.changed)
     }
 
+    /// Takes the accounts that have gained or lost a room or a right since the last call.
+    pub(crate) fn take_relisted_accounts(&mut self) -> BTreeSet<UserId> {
+        std::mem::take(&mut self.relisted)
+    }
+
+    /// Takes the rooms whose title or access has changed since the last call.
+    pub(crate) fn take_redescribed_rooms(&mut self) -> BTreeSet<RoomId> {
+        std::mem::take(&mut self.redescribed)
+    }
+
     /// Takes the rooms whose followers have changed since the last call.
     pub(crate) fn take_changed_rooms(&mut self) -> BTreeSet<RoomId> {
         std::mem::take(&mut self.changed_rooms)
@@ -217,6 +235,21 @@ impl Marks {
     /// The rooms on the list of `user`.
     pub(super) fn followed_by(&self, user: &str) -> impl Iterator<Item = &RoomId> + use<'_> {
         self.by_user.get(user).into_iter().flat_map(|rooms| rooms.followed.keys())
+    }
+
+    /// The same after the id `after`.
+    pub(crate) fn followed_after(
+        &self,
+        user: &str,
+        after: &str,
+    ) -> impl Iterator<Item = &RoomId> + use<'_> {
+        let later = (Excluded(after), Unbounded);
+        let followed = self.by_user.get(user).map(|rooms| rooms.followed.range::<str, _>(later));
+        followed.into_iter().flatten().map(|(room_id, _)| room_id)
+    }
+
+    pub(crate) fn count_followed(&self, user: &str) -> usize {
+        self.by_user.get(user).map_or(0, |rooms| rooms.followed.len())
     }
 }
 

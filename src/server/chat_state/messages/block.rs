@@ -130,6 +130,11 @@ impl Head {
         self.messages > 0 || self.tombstones > 0
     }
 
+    /// Whether all its messages [count as replies](Details::counts_as_reply), and none was deleted.
+    pub(super) fn has_only_replies(&self) -> bool {
+        self.replies == self.messages && self.tombstones == 0
+    }
+
     /// The number of imported messages. It includes the replies from before the rules of 0.10.
     pub(super) fn imported(&self) -> u64 {
         self.quiet.saturating_sub(self.replies).into()

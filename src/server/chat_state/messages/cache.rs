@@ -12,20 +12,27 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
+use super::Details;
 use crate::server::chat_state::store::{Miss, Read};
 use crate::server::packed::Rows;
 use crate::storage::history::{Block, BlockId, BlockSource};
 
-/// The default size of all blocks in the cache, in bytes. It must hold all that one request needs: at most a block for each room in STATS.
+/// The default size of all blocks in the cache, in bytes. Most requests need much less.
 pub(crate) const CACHE_BYTES: usize = 8 << 20;
 /// So many blocks stay whatever their size, because a request may need several.
-const BLOCKS_LEAST: usize = 8;
+pub(crate) const BLOCKS_LEAST: usize = 8;
 /// The most blocks, however small. That bounds the search for the oldest one.
 const BLOCKS_MOST: usize = 4096;
+/// The most bytes while the cache is [stretched](Cache::stretch).
+const STRETCHED_BYTES: usize = 8 * CACHE_BYTES;
+/// Details of this many bytes are worth keeping parsed.
+const LONG_DETAILS_BYTES: usize = 512;
 
 /// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct Cache {
+    /// The last long details that were read, and their bytes. A reply or a vote reads those of its target several times. A leaf in the order of locks.
+    details: Mutex<(Vec<u8>, Details)>,
     /// A leaf in the order of locks. Readers have only a shared reference to the state.
     inner: Mutex<Inner>,
     /// Whether a block may be wanted. Each step asks.
@@ -40,6 +47,7 @@ struct Inner {
     bytes: usize,
     /// `None`: [`CACHE_BYTES`].
     bytes_max: Option<usize>,
+    is_stretched: bool,
     wanted: BTreeSet<BlockId>,
     /// The blocks that the next entry needs. They stay, however many they are.
     pinned: BTreeSet<BlockId>,
@@ -57,6 +65,25 @@ impl Cache {
     /// Sets the size of all blocks, in bytes.
     pub(crate) fn set_bytes_max(&self, bytes: usize) {
         self.inner.lock().bytes_max = Some(bytes);
+    }
+
+    /// Lets the cache exceed its size, or ends that. Otherwise the last blocks of a large request would displace its first ones for ever.
+    pub(crate) fn stretch(&self, is_stretched: bool) {
+        let mut inner = self.inner.lock();
+        inner.is_stretched = is_stretched;
+        inner.shrink();
+    }
+
+    /// The details that a row has as `bytes`.
+    pub(super) fn details(&self, bytes: &[u8]) -> Details {
+        if bytes.len() < LONG_DETAILS_BYTES {
+            return Details::of_bytes(bytes);
+        }
+        let mut last = self.details.lock();
+        if last.0 != bytes {
+            *last = (bytes.into(), Details::of_bytes(bytes));
+        }
+        last.1.clone()
     }
 
     /// The rows of the block `id`, if they are here.
@@ -131,7 +158,8 @@ impl Cache {
 
 impl Inner {
     fn shrink(&mut self) {
-        let bytes_max = self.bytes_max.unwrap_or(CACHE_BYTES);
+        let usual = self.bytes_max.unwrap_or(CACHE_BYTES);
+        let bytes_max = if self.is_stretched { STRETCHED_BYTES } else { usual };
         while (self.bytes > bytes_max || self.blocks.len() > BLOCKS_MOST)
             && self.blocks.len() > BLOCKS_LEAST + self.pinned.len()
         {

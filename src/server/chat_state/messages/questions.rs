@@ -1,5 +1,7 @@
 //! Small questions about the stored messages.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::MessageStorage;
 use super::times::Times;
 use crate::domain::{Index, RoomId};
@@ -7,6 +9,7 @@ use crate::protocol::Message;
 use crate::protocol::content::bots::Moment;
 use crate::protocol::content::{HistoryRequest, HistoryStart};
 use crate::server::chat_state::store::{Item, Key, MessageStore, Read, Seek};
+use crate::server::packed::Row;
 
 impl MessageStorage {
     /// The interface alone.  
@@ -24,12 +27,13 @@ impl MessageStorage {
         self.ask(room_id, |room| room.indexes_at(ms))
     }
 
-    /// The moment of the message or tombstone at the index `seq`.
-    pub(crate) fn moment_of(&self, room_id: &str, seq: Index) -> Read<Option<Moment>> {
-        let found = self.find(room_id, Key::WithoutText(seq))?.pop();
-        let Some(ms) = found.and_then(|said| said.timestamp) else { return Ok(None) };
-        let same_time = self.indexes_at(room_id, ms)?;
-        Ok(Some(Moment(ms, same_time.partition_point(|index| *index < seq) as u64)))
+    /// The moments of the messages and tombstones at these `indexes`. It reads each block once.
+    pub(crate) fn moments_of(
+        &self,
+        room_id: &str,
+        indexes: &BTreeSet<Index>,
+    ) -> Read<BTreeMap<Index, Moment>> {
+        self.ask(room_id, |room| room.moments_of(indexes))
     }
 
     /// The index of the message or tombstone with this moment.
@@ -156,7 +160,8 @@ impl MessageStorage {
             })?;
         }
         if goes_on {
-            self.page(room_id, after.max(earlier), take)?;
+            let (from, visit) = (after.max(earlier), |row: Row| super::as_page(row, &mut take));
+            self.ask(room_id, |room| room.visit_messages((from, asked.without_replies), visit))?;
         }
         Ok((has_ended_early && first > least.max(earlier)).then_some(first))
     }

@@ -8,6 +8,7 @@ use std::ops::{Deref, RangeInclusive};
 
 use super::accounts::Account;
 use super::tags::Tag;
+use crate::domain::fragments::{Fragment, FragmentIndex};
 use crate::domain::{Index, UserId};
 use crate::protocol::content::Role;
 use crate::server::chat_state::SharedTable;
@@ -45,6 +46,8 @@ pub(crate) struct AccountMap {
     expiries: BTreeSet<(u64, UserId)>,
     /// Another one: their tags.
     tags: BTreeSet<(Tag, UserId)>,
+    /// Another one: their user names and display names. It has the touched accounts as they were before the entry.
+    fragments: FragmentIndex<UserId>,
 }
 
 impl Deref for AccountMap {
@@ -60,12 +63,18 @@ impl AccountMap {
         let expiries = by_name.keys().flat_map(|name| expiries_of(&by_name, name)).collect();
         let tags = by_name.keys().flat_map(|name| tags_of(&by_name, name)).collect();
         let names = by_name.keys().cloned().collect();
-        Self { by_name, names, touched: BTreeMap::new(), expiries, tags }
+        let mut fragments = FragmentIndex::default();
+        by_name.iter().for_each(|(name, known)| fragments.set(name, &[name, &known.display_name]));
+        Self { by_name, names, touched: BTreeMap::new(), expiries, tags, fragments }
     }
 
     /// The next entry begins.
     pub(super) fn forget_touched(&mut self) {
-        while let Some((name, _)) = self.touched.pop_first() {
+        while let Some((name, before)) = self.touched.pop_first() {
+            let shown = self.by_name.get(&name).map(|account| &account.display_name);
+            if shown != before.as_ref().map(|before| &before.display_name) {
+                self.fragments.set(&name, &shown.map_or_default(|shown| [&*name, shown]));
+            }
             self.expiries.extend(expiries_of(&self.by_name, &name));
             self.tags.extend(tags_of(&self.by_name, &name));
         }
@@ -147,6 +156,34 @@ impl AccountMap {
         names.filter_map(|name| Some((name, self.by_name.get(name)?)))
     }
 
+    /// Whether the user name or the display name of the account `name` has `fragment`.
+    pub(crate) fn is_called(&self, name: &str, fragment: &Fragment) -> bool {
+        if self.touched.contains_key(name) {
+            return self
+                .get(name)
+                .is_some_and(|known| fragment.is_in(&[name, &known.display_name]));
+        }
+        self.fragments.has(name, fragment)
+    }
+
+    /// The first `most` names after `after` of the accounts that [are called](Self::is_called) so, and `are_wanted`.
+    pub(crate) fn called(
+        &self,
+        fragment: &Fragment,
+        after: &str,
+        most: usize,
+        are_wanted: impl Fn(&str) -> bool,
+    ) -> Vec<&UserId> {
+        let indexed = self.fragments.find(fragment, after);
+        let indexed = indexed.filter(|name| !self.touched.contains_key(*name) && are_wanted(name));
+        let touched = self.touched().filter(|name| name.as_str() > after && are_wanted(name));
+        let touched = touched.filter(|name| self.is_called(name, fragment));
+        let mut names: Vec<_> = indexed.take(most).chain(touched).collect();
+        names.sort();
+        names.truncate(most);
+        names
+    }
+
     /// The accounts with `tag`, by name.
     pub(crate) fn tagged(&self, tag: &Tag) -> Tagged<'_> {
         self.tagged_after(tag, "", usize::MAX)
@@ -205,6 +242,20 @@ mod tests {
             map.forget_touched();
         }
         assert_eq!(AccountMap::of(map.by_name.clone()).tags, map.tags);
+    }
+
+    #[test]
+    fn a_new_display_name_is_found_during_its_entry_and_afterwards() {
+        let mut map = AccountMap::default();
+        map.insert("ann".into(), Account::new(1, Role::Member));
+        for (shown, former) in [("Berg", "Lund"), ("Lund", "Berg")] {
+            map.get_mut("ann").unwrap().display_name = shown.into();
+            for _ in 0..2 {
+                let found = |query| map.called(&Fragment::anywhere(query), "", 9, |_| true).len();
+                assert_eq!([shown, former, "an"].map(found), [1, 0, 1]);
+                map.forget_touched();
+            }
+        }
     }
 
     #[test]

@@ -16,6 +16,8 @@ pub(crate) enum Tag {
     Subject(Box<str>),
     /// A token from a sign-on, which may have expired.
     SignOn(TokenId),
+    /// Any token or invitation, which may have expired.
+    Token(TokenId),
     /// An enabled moderator or admin.
     Staff,
     /// An enabled account with queued mail.
@@ -50,6 +52,7 @@ impl Tag {
             .map(Self::address)
             .chain(account.linked.iter().map(|linked| Self::subject(&linked.subject)))
             .chain(account.sign_on_tokens().map(Self::SignOn))
+            .chain(account.token_ids().map(Self::Token))
             .chain(states.map(|(tag, _)| tag))
     }
 }

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Rooms;
 use super::access::Access;
 use crate::domain::RoomId;
+use crate::domain::fragments::{Fragment, FragmentIndex};
 use crate::domain::ids::Name;
 use crate::domain::shown_names::key_of;
 use crate::server::chat_state::Relation;
@@ -39,6 +40,8 @@ pub(super) struct AccessIndex {
     rooms: Relation<Property, RoomId>,
     /// What `rooms` has of each room.
     properties: BTreeMap<RoomId, Vec<Property>>,
+    /// The titles and descriptions.
+    fragments: FragmentIndex<RoomId>,
 }
 
 impl AccessIndex {
@@ -47,6 +50,9 @@ impl AccessIndex {
         for property in self.properties.remove(room_id).unwrap_or_default() {
             self.rooms.set(property, room_id.into(), false);
         }
+        let about = access.map(|access| &access.about);
+        self.fragments
+            .set(room_id, &about.map_or_default(|about| [&*about.title, &about.description]));
         let properties = access.map_or_default(properties_of);
         properties.iter().for_each(|known| self.rooms.set(known.clone(), room_id.into(), true));
         self.properties.extend((!properties.is_empty()).then(|| (room_id.into(), properties)));
@@ -54,6 +60,25 @@ impl AccessIndex {
 }
 
 impl Rooms {
+    /// At least the first `most` rooms after the id `after` that `are_wanted`, and whose title or description has `fragment`.
+    pub(crate) fn described_with(
+        &self,
+        fragment: &Fragment,
+        after: &str,
+        most: usize,
+        are_wanted: impl Fn(&str) -> bool,
+    ) -> Vec<&RoomId> {
+        let indexed = self.index.fragments.find(fragment, after);
+        let indexed = indexed.filter(|id| !self.touched.rooms.contains(*id) && are_wanted(id));
+        let touched = self.touched.rooms.iter().filter(|id| {
+            let about = self.about(id);
+            id.as_str() > after
+                && are_wanted(id)
+                && fragment.is_in(&[&about.title, &about.description])
+        });
+        indexed.take(most).chain(touched).collect()
+    }
+
     /// The access lists with `property`, and perhaps a few others, in the order of their rooms.
     pub(crate) fn lists_with(
         &self,

@@ -9,6 +9,7 @@ use super::access::Access;
 use super::members::{Member, Rank};
 use super::membership::MemberChange;
 use super::{RoomRules, Rooms};
+use crate::domain::ids::GROUP_PREFIX;
 use crate::domain::ids::Name;
 use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::{InboxItem, Invite, Reason, Role, Rule};
@@ -142,7 +143,7 @@ impl Rights<'_> {
     /// The name for the new group that the CREATE `entry` asks for.
     pub(crate) fn free_group_name(self, sites: &Sites, now: Now, entry: &Entry) -> Option<RoomId> {
         (sites.first_group_number(now, entry)..=Index::MAX)
-            .map(|it| RoomId::from(format!("group-{it}")))
+            .map(|it| RoomId::from(format!("{GROUP_PREFIX}{it}")))
             .find(|it| self.is_unused(it))
     }
 

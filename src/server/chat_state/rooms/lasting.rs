@@ -163,10 +163,13 @@ impl<'a> Rights<'a> {
         most: usize,
         are_wanted: impl Fn(&&RoomId) -> bool,
     ) -> BTreeSet<&'a RoomId> {
-        let described =
-            self.rooms.access.range::<str, _>(names).filter(|(_, it)| !it.about.is_empty());
-        let followed = self.marks.followers().range::<str, _>(names).map(|it| it.0);
-        let described = described.map(|it| it.0).filter(&are_wanted).take(most);
-        described.chain(followed.filter(&are_wanted).take(most)).collect()
+        let followed = self.marks.followers().range::<str, _>(names).map(|(room_id, _)| room_id);
+        let mut rooms: BTreeSet<_> = followed.filter(&are_wanted).take(most).collect();
+        let last = rooms.last().copied().filter(|_| rooms.len() == most);
+        let lists = self.rooms.access.range::<str, _>(names);
+        let lists = lists.take_while(|(room_id, _)| last.is_none_or(|last| *room_id < last));
+        let described = lists.filter(|(_, list)| !list.about.is_empty());
+        rooms.extend(described.map(|(room_id, _)| room_id).filter(&are_wanted).take(most));
+        rooms
     }
 }

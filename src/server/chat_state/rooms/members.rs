@@ -98,9 +98,19 @@ impl Rooms {
         self.members.get(room_id).into_iter().flat_map(|it| it.iter()).map(|(user, it)| (user, *it))
     }
 
+    /// The members who moderate `room_id`.
+    pub(crate) fn moderating(&self, room_id: &str) -> impl Iterator<Item = &UserId> + use<'_> {
+        self.moderating.of(room_id.into())
+    }
+
     /// The members of `room_id` with at least this `rank`.
     pub(crate) fn with_rank(&self, room_id: &str, rank: Rank) -> Vec<UserId> {
-        let members = self.records(room_id).filter(|it| it.1.rank >= rank).map(|it| it.0);
+        let candidates: Box<dyn Iterator<Item = &UserId>> = match rank {
+            Rank::Joined => Box::new(self.records(room_id).map(|(user, _)| user)),
+            Rank::Invited | Rank::Writer => Box::new(self.invited.of(room_id.into())),
+        };
+        let has_rank = |member: Member| member.rank >= rank;
+        let members = candidates.filter(|user| self.member(user, room_id).is_some_and(has_rank));
         members.chain(old_lists::invited(self, room_id)).cloned().collect()
     }
 
@@ -118,13 +128,16 @@ impl Rooms {
     }
 
     pub(crate) fn restore_members(&mut self, room_id: RoomId, members: Arc<Members>) {
-        members.keys().for_each(|user| self.index_member(user, &room_id, true));
+        members.iter().for_each(|(user, member)| self.index_member(user, &room_id, Some(*member)));
         self.members.insert(room_id, members);
     }
 
-    fn index_member(&mut self, user: &str, room_id: &str, is_member: bool) {
+    fn index_member(&mut self, user: &str, room_id: &str, member: Option<Member>) {
+        let Member { rank, moderates } = member.unwrap_or_default();
+        self.moderating.set(room_id.into(), user.into(), moderates);
+        self.invited.set(room_id.into(), user.into(), rank > Rank::Joined);
         let rooms = self.by_member.entry(user.into()).or_default();
-        match (rooms.binary_search_by(|known| (**known).cmp(room_id)), is_member) {
+        match (rooms.binary_search_by(|known| (**known).cmp(room_id)), member.is_some()) {
             (Err(at), true) => rooms.insert(at, room_id.into()),
             (Ok(at), false) => _ = rooms.remove(at),
             _ => {}
@@ -136,7 +149,7 @@ impl Rooms {
 
     /// Writes or deletes the record of `user`. Returns whether that has changed more than a plain membership.
     pub(super) fn set_member(&mut self, user: &str, room_id: &str, member: Option<Member>) -> bool {
-        self.index_member(user, room_id, member.is_some());
+        self.index_member(user, room_id, member);
         self.touched.users.extend(member.is_none().then(|| user.into()));
         self.touched.memberships.extend(member.is_none().then(|| (user.into(), room_id.into())));
         // The first record of a room takes the place of its old list.

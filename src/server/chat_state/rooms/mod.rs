@@ -15,7 +15,7 @@ use self::removals::Removal;
 use self::rules::Verdicts;
 use crate::domain::{Index, RoomId, UserId};
 use crate::protocol::content::{Rule, Topic};
-use crate::server::chat_state::SharedTable;
+use crate::server::chat_state::{Relation, SharedTable};
 
 pub(super) mod access;
 pub(super) mod access_index;
@@ -44,6 +44,10 @@ pub(crate) struct Rooms {
     changed: BTreeSet<RoomId>,
     /// An index of `members`: the rooms of each member, sorted.
     by_member: BTreeMap<UserId, Vec<RoomId>>,
+    /// Another one: the members who moderate each room.
+    moderating: Relation<RoomId, UserId>,
+    /// Another one: the members of each room who were let in.
+    invited: Relation<RoomId, UserId>,
     /// An index of `access`.
     index: AccessIndex,
     touched: Touched,

@@ -189,8 +189,12 @@ impl Router<'_> {
                         .cloned(),
                 );
                 rooms.extend(state.marks.saved(user).map(|it| it.0.into()));
-                rooms
-                    .extend(Overview(state).inbox_items(user).into_iter().map(|item| item.room_id));
+                rooms.extend(
+                    Overview(state)
+                        .inbox_items(user)
+                        .into_iter()
+                        .map(|(item, _)| item.room_id.clone()),
+                );
                 rooms.retain(|it| partners(it).is_some() || state.rights().is_notified(user, it));
                 rooms.into_iter().collect()
             }
@@ -255,6 +259,7 @@ impl Router<'_> {
         let inbox = Overview(state)
             .inbox_items(user)
             .into_iter()
+            .map(|(item, is_read)| InboxItem { is_read, ..item.clone() })
             .filter(|it| it.reason != Reason::Invitation);
         parcel.marks.extend(inbox.map(|it| (it.room_id.clone(), Mark::Inbox(it))));
         parcel.marks.extend(

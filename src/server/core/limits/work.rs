@@ -18,8 +18,8 @@
 //! Work is estimated from the number of messages and receivers, so that every run of the simulator gets the same
 //! values. A running server also charges the time of each slow request, in case the estimate was too low.
 //!
-//! A user who has logged in pays for each message, too. That limits the user's rate to about 600 messages a second, after the
-//! first 3,000. A guest could take more names, so the address pays for each message, too. While the address is over the limit, each
+//! A user who has logged in pays for each message, too. With three servers, that limits the user's rate to about 600 messages a
+//! second, after the first 3,000. A guest could take more names, so the address pays for each message, too. While the address is over the limit, each
 //! of its clients may send about 30 messages a second, a few at a time: a flood is slowed down, but people who type at the same address are not.
 //! The server's own machine is exempt, because a proxy or a benchmark may run there. Its guests pay only for CHATs that are repeated,
 //! refused, long or have line breaks.
@@ -59,14 +59,14 @@ const TEXT_BYTES: u64 = 16;
 const LINE_BYTES: usize = 512;
 /// More line breaks in one text cost no more, and a step takes no further text after as many.
 pub(super) const CONTROLS_MAX: usize = 100;
-/// The cost of a deletion, on all servers together. Each one rewrites a part of the history.
-pub(crate) const REWRITE_WORK: u64 = 2_000;
+/// The cost of a deletion, an edit or a reply on each server. It rewrites a block of the history.
+const REWRITE_WORK: u64 = 400;
 /// The cost of notifying one member of a room that a user joined or left. Most of it arises at the members, who have to
 /// read it.
 pub(crate) const NOTICE_WORK: u64 = 50;
 
-/// The cost of a message or another entry of a user who has logged in, on all servers together.
-pub(crate) const ENTRY_WORK: u64 = 150;
+/// The cost of a message or another entry of a user who has logged in, on each server.
+const ENTRY_WORK: u64 = 50;
 /// How many times a message costs its sender, while the sender's address is over the limit.
 const CROWDED_FACTOR: u64 = 20;
 /// The cost of a login to an account, without the hash of its password.
@@ -246,6 +246,16 @@ impl Core {
         }
     }
 
+    /// The cost of an entry on all servers together.
+    pub(crate) fn entry_work(&self) -> u64 {
+        ENTRY_WORK * (1 + self.servers.len() as u64)
+    }
+
+    /// Charges `conn` for a change that each server writes into an old block, or into a file.
+    pub(crate) fn charge_rewrite(&mut self, conn: ConnId, step: &Step) {
+        self.charge(conn, REWRITE_WORK * (1 + self.servers.len() as u64), step);
+    }
+
     /// Charges the user of `conn` for `work` that is free for guests.
     pub(crate) fn charge_user(&mut self, conn: ConnId, work: u64, step: &Step) {
         if let Some(user) = self.conns.get(&conn).and_then(|conn| conn.login.clone()) {
@@ -318,7 +328,7 @@ impl Core {
             let told =
                 chats.first().map_or(0, |chat| self.presence.count_sessions_in(chat.room_id));
             let each = lines as u64 + all as u64 / TOLD_BYTES;
-            let stored = chats.len() as u64 * ENTRY_WORK + all as u64 / WRITTEN_BYTES;
+            let stored = chats.len() as u64 * self.entry_work() + all as u64 / WRITTEN_BYTES;
             let work = stored + told as u64 * each;
             self.charge_user(conn, work, step);
             if let Some(address) = address {
@@ -369,6 +379,6 @@ impl Core {
                 / self.clients.len().max(1) as u64;
         }
         self.charge(conn, REQUEST_WORK + told * NOTICE_WORK, step);
-        self.charge_user(conn, ENTRY_WORK, step);
+        self.charge_user(conn, self.entry_work(), step);
     }
 }

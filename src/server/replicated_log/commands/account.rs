@@ -53,7 +53,9 @@ pub(super) fn request(
     let Incoming { conn, user, msg, step, .. } = request;
     let AccountEntry { change: asked, webhook, restricted, .. } = order;
     let session = &core.author_of(request)?;
-    if !request.session.is_empty() {
+    if request.session.is_empty() {
+        core.keep_operator(conn, session, step);
+    } else {
         engine.storage.people.check_request(session, &asked).map_err(|it| it.of(msg))?;
     }
     if let AccountContent::List { after } = asked {

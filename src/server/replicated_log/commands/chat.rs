@@ -9,7 +9,7 @@ use crate::protocol::stamped_chat::push_entry;
 use crate::protocol::{Cause, Change, Chat, Message, Post, RecordType, Refusal, TextKind};
 use crate::server::chat_state::messages::revisions::REPLIES_MAX;
 use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
-use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
+use crate::server::core::limits::REQUEST_WORK;
 use crate::server::planted;
 use crate::server::replicated_log::notices::is_visitor;
 use crate::server::replicated_log::services::{files, link_previews};
@@ -71,7 +71,7 @@ impl LogEngine {
             if is_visitor(core, conn) && self.storage.messages.message(room_id, index) == Ok(None) {
                 return Err(Denial::NoMessage(index).of(&entry));
             }
-            core.charge(conn, REWRITE_WORK, step);
+            core.charge_rewrite(conn, step);
         }
         if planted::ack_before_commit() {
             self.send_ack(core, conn, &entry, step);

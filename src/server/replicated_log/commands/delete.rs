@@ -11,7 +11,6 @@ use crate::protocol::checks::{check_id, check_name};
 use crate::protocol::content::Deletion;
 use crate::protocol::stamped_chat::deleted;
 use crate::server::chat_state::Effect;
-use crate::server::core::limits::REWRITE_WORK;
 use crate::server::core::{Incoming, not_ready};
 
 pub(super) const HANDLER: Handler = Handler { tell, ..PLAIN };
@@ -49,7 +48,7 @@ pub(super) fn request(
     let deletion = Deletion { index: engine.index_of(core, request, &deletion)?, ..deletion };
     let entry = request.entry(&deletion).in_room(&msg.room_id);
     engine.submit(core, request, entry, bytes)?;
-    core.charge(request.conn, REWRITE_WORK, request.step);
+    core.charge_rewrite(request.conn, request.step);
     Ok(())
 }
 
@@ -80,7 +79,7 @@ impl LogEngine {
         ) {
             Err(_) => {
                 self.lookups.insert(conn, (msg.room_id.clone(), deletion.clone(), before));
-                core.charge(conn, REWRITE_WORK, step);
+                core.charge_rewrite(conn, step);
                 Err(self.blocks.wait(request))
             }
             // Its message may be in a block when this entry is applied.

@@ -10,7 +10,6 @@ use crate::protocol::{Change, Message, Recorded, Refusal};
 use crate::server::chat_state::messages::revisions::target_of;
 use crate::server::chat_state::upgrade::RulesVersion::V0_10;
 use crate::server::core::Incoming;
-use crate::server::core::limits::REWRITE_WORK;
 use crate::server::replicated_log::services::link_previews;
 
 pub(super) const HANDLER: Handler = Handler { append, tell, ..PLAIN };
@@ -83,7 +82,7 @@ impl LogEngine {
             .must_have_target(&request.msg.room_id, index)
             .map_err(|_| self.blocks.wait(request))?;
         self.change_room(core, request, change)?;
-        core.charge(request.conn, REWRITE_WORK, request.step);
+        core.charge_rewrite(request.conn, request.step);
         Ok(())
     }
 }

@@ -18,7 +18,7 @@ use crate::protocol::{
 use crate::server::chat_state::rooms::RoomRules;
 use crate::server::chat_state::upgrade::RulesVersion::{self};
 use crate::server::chat_state::{Denial, Effect, ReplicatedStorage};
-use crate::server::core::limits::{ENTRY_WORK, NOTICE_WORK, REQUEST_WORK};
+use crate::server::core::limits::{NOTICE_WORK, REQUEST_WORK};
 use crate::server::core::{Core, Handled, Incoming};
 use crate::server::step::Step;
 
@@ -262,7 +262,7 @@ impl LogEngine {
         let bytes = entry.serialize().len();
         self.submit(core, request, entry, bytes)?;
         core.charge(conn, REQUEST_WORK + told as u64 * NOTICE_WORK, step);
-        core.charge_user(conn, ENTRY_WORK, step);
+        core.charge_user(conn, core.entry_work(), step);
         Ok(())
     }
 

@@ -2,15 +2,15 @@
 //!
 //! Neither waits for a read index: a client asks after its login was applied here, and is told when to ask again.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::history::{PAGE_BYTES, UNPACK_WORK};
+use super::history::PAGE_BYTES;
 use super::{Core, Handled, Incoming, LogEngine};
 use crate::domain::RoomId;
 use crate::domain::ids::partner;
 use crate::protocol::Event;
 use crate::protocol::content::{
-    InboxItem, InboxPage, InboxRequest, Reason, RoomList, StatusRequest,
+    InboxItem, InboxPage, InboxRequest, Reason, RoomList, RoomsRequest,
 };
 use crate::protocol::stamped_chat::as_shown;
 use crate::server::chat_state::Overview;
@@ -28,24 +28,33 @@ const PAGE_ROOMS: usize = 100;
 /// The most items of a page.
 const PAGE_ITEMS: usize = 20;
 /// The work of counting what is unread in a room, in microseconds.
-const COUNT_WORK: u64 = 30;
+const COUNT_WORK: u64 = 5;
 
 pub(crate) fn rooms(
     engine: &mut LogEngine,
     core: &mut Core,
     request: Incoming,
-    asked: StatusRequest,
+    asked: RoomsRequest,
 ) -> Handled {
     let Incoming { conn, session, user, msg, step } = request;
     must_have_account(&engine.storage, request)?;
     let (storage, after) = (&engine.storage, asked.after.unwrap_or_default());
-    let mut unread = Overview(storage).unread_items(user, 0);
-    unread.retain(|item| engine.may_see_item(core, request, item));
-    let names: BTreeSet<&RoomId> = if msg.room_id.is_empty() {
-        Overview(storage)
-            .listed_rooms(session)
-            .chain(unread.iter().map(|item| &item.room_id))
-            .collect()
+    let mut unread = BTreeMap::<&RoomId, Vec<&InboxItem>>::new();
+    let items = Overview(storage).unread_items(user, 0);
+    for of_room in items.chunk_by(|first, second| first.room_id == second.room_id) {
+        unread.entry(&of_room[0].room_id).or_default().extend(of_room);
+    }
+    unread.retain(|room_id, items| {
+        let is_wanted = msg.room_id.is_empty() || **room_id == msg.room_id;
+        let may_see = is_wanted.then(|| engine.may_see_items(core, request, room_id));
+        items.retain(|item| may_see.as_ref().is_some_and(|may_see| may_see(item)));
+        !items.is_empty()
+    });
+    let names: BTreeSet<&RoomId> = if asked.only_groups {
+        Overview(storage).listed_groups(session, &after, PAGE_ROOMS + 1).into_iter().collect()
+    } else if msg.room_id.is_empty() {
+        let listed = Overview(storage).listed_rooms(session, &after, PAGE_ROOMS + 1);
+        listed.into_iter().chain(unread.keys().copied()).collect()
     } else if partner(&msg.room_id, user).is_some()
         || engine.may_know(core, Reader::Session(session), &msg.room_id)
     {
@@ -56,13 +65,20 @@ pub(crate) fn rooms(
     let (names, has_more) =
         first_page(names.into_iter().filter(|it| it.as_str() > after.as_str()), PAGE_ROOMS);
     // A vector first, so that all missing blocks are read at once.
-    let rooms: Vec<_> =
-        names.iter().map(|it| Overview(storage).listed_room(session, it, &unread)).collect();
+    let listed = |room_id: &&RoomId| {
+        Overview(storage).listed_room(
+            session,
+            room_id,
+            unread.get(room_id).map_or(&[], Vec::as_slice),
+        )
+    };
+    let rooms: Vec<_> = names.iter().map(listed).collect();
     let next = names.last().filter(|_| has_more).map(|name| (*name).clone());
     let Ok(mut rooms) = rooms.into_iter().collect::<Read<Vec<_>>>() else {
         return Err(engine.blocks.wait(request));
     };
     if let [room] = &mut rooms[..]
+        && !asked.without_members
         && !msg.room_id.is_empty()
         && msg.room_id.partners().is_none()
     {
@@ -87,10 +103,10 @@ pub(crate) fn inbox(
     must_have_account(&engine.storage, request)?;
 
     let rows = Overview(&engine.storage).inbox_rows(request.user);
-    let items = rows.iter().filter(|item| {
+    let items = rows.filter(|(item, is_read)| {
         asked.before.is_none_or(|before| item.index < before)
-            && (!asked.unread_mentions || !item.is_read && item.reason != Reason::Reply)
-            && engine.may_see_item(core, request, item)
+            && (!asked.unread_mentions || !is_read && item.reason != Reason::Reply)
+            && engine.may_see_items(core, request, &item.room_id)(item)
     });
     let (items, has_more) = first_page(items, PAGE_ITEMS);
     let sent = fill(&engine.storage, &items, has_more).and_then(|page| {
@@ -102,27 +118,38 @@ pub(crate) fn inbox(
         ))
     });
     let (count, bytes) = sent.map_err(|_| engine.blocks.wait(request))?;
-    core.charge(request.conn, (1 + count as u64) * UNPACK_WORK, request.step);
+    core.charge_told(request.conn, 2 * count, request.step);
     core.charge_bytes(request.conn, bytes, request.step);
     Ok(())
 }
 
 impl LogEngine {
-    /// Whether the sender of `request` may read `item` of its inbox now.
-    fn may_see_item(&self, core: &Core, request: Incoming, item: &InboxItem) -> bool {
-        match item.reason {
+    /// Tells whether the sender of `request` may read an item of `room_id` in its inbox now.
+    fn may_see_items(
+        &self,
+        core: &Core,
+        Incoming { session, user, .. }: Incoming,
+        room_id: &str,
+    ) -> impl Fn(&InboxItem) -> bool + use<> {
+        let may_read = self.storage.may_read(session, room_id);
+        let is_notified = self.storage.rights().is_notified(user, room_id);
+        let after = self.readable_after(core, session, room_id);
+        move |item| match item.reason {
             _ if ChatFault::OpenInbox.is_planted() => true,
-            Reason::Invitation => self.storage.may_read(request.session, &item.room_id),
-            _ if !self.storage.rights().is_notified(request.user, &item.room_id) => false,
-            _ => item.index > self.readable_after(core, request.session, &item.room_id),
+            Reason::Invitation => may_read,
+            _ => is_notified && item.index > after,
         }
     }
 }
 
 /// The page that begins with `items`, with their messages.
-fn fill(storage: &ReplicatedStorage, items: &[&InboxItem], has_more: bool) -> Read<InboxPage> {
+fn fill(
+    storage: &ReplicatedStorage,
+    items: &[(&InboxItem, bool)],
+    has_more: bool,
+) -> Read<InboxPage> {
     let (mut page, mut bytes) = (InboxPage::default(), 0);
-    for item in items {
+    for (item, is_read) in items {
         if bytes < PAGE_BYTES {
             let found = storage.messages.message(&item.room_id, item.index)?;
             let message = found.map(|said| Box::new(as_shown(&said)));
@@ -134,6 +161,7 @@ fn fill(storage: &ReplicatedStorage, items: &[&InboxItem], has_more: bool) -> Re
                     .map_or(&item.by, |said| &said.sender_id)
                     .clone(),
                 message,
+                is_read: *is_read,
                 added_ms: None,
                 added_index: None,
                 ..(*item).clone()

@@ -5,7 +5,7 @@ use std::ops::Bound::{Excluded, Unbounded};
 
 use super::{Core, Engine, Handled, Incoming, LogEngine, Reader};
 use crate::domain::RoomId;
-use crate::domain::spelling::{folded, spellings};
+use crate::domain::fragments::Fragment;
 use crate::protocol::Event;
 use crate::protocol::content::RoomList;
 use crate::protocol::content::membership::Listing;
@@ -23,30 +23,27 @@ pub(crate) fn request(
     let Incoming { conn, session, user, step, .. } = request;
     must_have_account(&engine.storage, request)?;
     let storage = &engine.storage;
-    let matches = matcher(&query);
-    let names = first_rooms(engine, core, &after, ROOMS_TOLD + 1, |room_id| {
-        let about = storage.rooms.about(room_id);
+    let (fragment, most) = (Fragment::anywhere(&query), ROOMS_TOLD + 1);
+    let is_listed = |room_id: &str| {
         storage.rooms.group_members(room_id).is_none()
             && (engine.may_know(core, Reader::Session(session), room_id)
                 || ChatFault::OpenLists.is_planted())
-            && matches(&[room_id, &about.title, &about.description])
-    });
+    };
+    let names = if fragment.is_empty() {
+        first_rooms(engine, core, &after, most, is_listed)
+    } else {
+        let by_id = core.room_ids.find(&fragment, &after).filter(|id| is_listed(id)).take(most);
+        let described = storage.rooms.described_with(&fragment, &after, most, is_listed);
+        let named = core.config.rooms.iter().filter(|id| id.as_str() > after.as_str());
+        let named = named.filter(|id| fragment.is_in(&[id]) && is_listed(id));
+        by_id.chain(described).chain(named).cloned().collect()
+    };
     let (rooms, has_more) =
         first_page(names.iter().map(|it| Overview(storage).outline(user, it)), ROOMS_TOLD);
     let next = rooms.last().filter(|_| has_more).map(|room| room.room_id.clone());
-    let looked_at = if query.is_empty() { rooms.len() } else { core.managed_rooms.len() };
-    core.charge_told(conn, looked_at, step);
+    core.charge_told(conn, rooms.len(), step);
     request.reply(core, Event::Directory(RoomList { rooms, next: next.map(String::from) }));
     Ok(())
-}
-
-/// Tells whether one of some texts contains `query`, in any case and [spelling](crate::domain::spelling).
-pub(super) fn matcher(query: &str) -> impl Fn(&[&str]) -> bool {
-    let query = folded(query.trim());
-    move |texts| {
-        query.is_empty()
-            || texts.iter().flat_map(|text| spellings(text)).any(|text| text.contains(&query))
-    }
 }
 
 /// At least the first `most` rooms after the name `after` that `are_wanted`.

@@ -9,20 +9,21 @@
 //! for each page, one index is its whole position, and a bot that does not ask costs nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use super::history::UNPACK_WORK;
 use super::{Core, Handled, Incoming, LogEngine, not_ready};
 use crate::domain::ids::partners;
 use crate::domain::{Index, RoomId, UserId};
 use crate::network::ConnId;
 use crate::protocol::content::bots::{
-    Deliverer, DeliveryStatus, EventPage, EventsRequest, Located, Moment,
+    Deliverer, DeliveryStatus, EventPage, EventsRequest, Located, Moment, OwnRooms,
 };
 use crate::protocol::{Event, Refusal};
 use crate::server::chat_state::marks::FOLLOWED_MAX;
 use crate::server::chat_state::store::{MessageStore, Read, WhichRooms};
 use crate::server::chat_state::{Overview, ReplicatedStorage};
 use crate::server::core::presence::Presence;
+use crate::server::core::status::first_page;
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::must_have_account;
 
@@ -45,15 +46,24 @@ pub(crate) fn request(
     let may_read = |room_id: &str| engine.readable_after(core, session, room_id) < Index::MAX;
     let page = page_of(&engine.storage, request, &asked, may_read);
     let mut page = page.map_err(|_| engine.blocks.wait(request))?;
-    if let Some(after) = asked.after.filter(|_| asked.joins) {
-        Overview(&engine.storage).add_joins(user, after, &mut page);
+    let (storage, readers) = (&engine.storage, &mut engine.listeners.event_readers);
+    if asked.rooms.is_some() {
+        readers.informed.remove(&conn);
+        page.rooms = Some(OwnRooms::default());
+    } else if readers.informed.insert(conn, user.into()).is_none() || !asked.knows_rooms {
+        let own = Overview(storage).own_rooms(user).filter(|(id, _)| storage.may_read(session, id));
+        page.rooms = Some(Arc::new(own.map(|(room_id, kind)| (room_id.clone(), kind)).collect()));
     }
-    page.delivery = delivery_of(&engine.storage, &core.presence, request);
+    if let Some(after) = asked.after.filter(|_| asked.joins && asked.rooms.is_none()) {
+        let is_own = |id: &str| storage.marks.follows(user, id) && storage.may_read(session, id);
+        Overview(storage).add_joins((user, is_own), after, &mut page);
+    }
+    page.delivery = delivery_of(storage, &core.presence, request);
     if asked.rooms.is_none() && !page.has_more {
-        engine.listeners.event_readers.0.insert(conn, user.into());
+        readers.waiting.insert(conn, user.into());
     }
-    core.charge_told(conn, page.rooms.len() + page.events.len(), step);
-    core.charge(conn, if page.events.is_empty() { 0 } else { UNPACK_WORK }, step);
+    let told = page.rooms.as_ref().map_or(0, |rooms| rooms.len()) + 2 * page.events.len();
+    core.charge_told(conn, told, step);
     let bytes = request.reply(core, Event::Events(page));
     core.charge_bytes(conn, bytes, step);
     Ok(())
@@ -71,7 +81,7 @@ pub(super) fn locate(
     let after = engine.readable_after(core, session, room_id);
     let found = (after < Index::MAX).then(|| engine.storage.messages.index_at(room_id, moment));
     let found = found.transpose().map_err(|_| engine.blocks.wait(request))?.flatten();
-    core.charge(conn, UNPACK_WORK, step);
+    core.charge_told(conn, 1, step);
 
     let index = found.filter(|index| *index > after);
     let index = index.ok_or_else(|| Refusal::not_found(moment.0))?;
@@ -87,10 +97,10 @@ fn page_of(
     may_read: impl Fn(&str) -> bool,
 ) -> Read<EventPage> {
     let (state, after) = (Overview(storage), asked.after.unwrap_or(storage.applied()));
-    let own: BTreeMap<_, _> = state.own_rooms(user).filter(|_| asked.rooms.is_none()).collect();
+    let own = if asked.rooms.is_none() { own_with_news(storage, user, after) } else { Vec::new() };
     let invitations = state.invitations(user);
     let since = |room_id| invitations.get(room_id).map_or(after, |invited| after.max(*invited));
-    let mut rooms: Vec<(&RoomId, Index)> = own.keys().map(|id| (*id, since(id))).collect();
+    let mut rooms: Vec<(&RoomId, Index)> = own.into_iter().map(|id| (id, since(id))).collect();
     let listed = asked.rooms.iter().flatten().filter(|(id, _)| partners(id).is_none());
     rooms.extend(listed.map(|(room_id, after)| (room_id, *after)));
     let (private_after, conversations) = storage.rights().readable_conversations(session, after);
@@ -99,9 +109,18 @@ fn page_of(
         storage.messages.summary(room_id).is_some_and(|room| room.last > *after)
             && (may_read(room_id) || ChatFault::OpenEvents.is_planted())
     });
-    let page = state.events(user, &rooms)?;
-    let own = own.into_iter().filter(|(room_id, _)| storage.may_read(session, room_id));
-    Ok(EventPage { rooms: own.map(|(room_id, kind)| (room_id.clone(), kind)).collect(), ..page })
+    state.events(user, &rooms)
+}
+
+/// At least those rooms of `user` that have an entry after the index `after`. Looks at the changed rooms or at the user's, whichever are fewer.
+fn own_with_news<'a>(storage: &'a ReplicatedStorage, user: &str, after: Index) -> Vec<&'a RoomId> {
+    let changed = storage.messages.history().rooms(WhichRooms::Changed { after });
+    let (mut rooms, has_more) = first_page(changed, storage.marks.count_followed(user));
+    if has_more {
+        rooms = storage.marks.followed_after(user, "").collect();
+    }
+    rooms.retain(|room_id| partners(room_id).is_none() && storage.marks.follows(user, room_id));
+    rooms
 }
 
 fn delivery_of(
@@ -118,34 +137,54 @@ fn delivery_of(
     Some(DeliveryStatus { index: delivery.index, by })
 }
 
-/// The connections that have read all events of their account's rooms, with that account.
+/// The connections that read the events of their account's rooms, each with that account.
 #[derive(Debug, Default)]
-pub(crate) struct EventReaders(BTreeMap<ConnId, UserId>);
+pub(crate) struct EventReaders {
+    /// Those that have read all events.
+    waiting: BTreeMap<ConnId, UserId>,
+    /// Those whose last list of rooms is still right.
+    informed: BTreeMap<ConnId, UserId>,
+}
 
 impl EventReaders {
     pub(crate) fn forget(&mut self, conn: ConnId) {
-        self.0.remove(&conn);
+        self.waiting.remove(&conn);
+        self.informed.remove(&conn);
     }
 
-    /// Removes and returns the readers that should ask again: their rooms have entries or new members after the index `before`, or they are among the
-    /// `changed` accounts. A conversation needs no notice, because its messages are sent to all sessions of its users.
+    /// The lists of these `users`, and of the followers of these `rooms`, may have changed.
+    pub(crate) fn note_changed_lists(
+        &mut self,
+        storage: &ReplicatedStorage,
+        users: &BTreeSet<UserId>,
+        rooms: &BTreeSet<RoomId>,
+    ) {
+        if !users.is_empty() || !rooms.is_empty() {
+            let follows = |user: &str| rooms.iter().any(|id| storage.marks.follows(user, id));
+            self.informed.retain(|_, user| !users.contains(user) && !follows(user));
+        }
+    }
+
+    /// Removes and returns the readers that should ask again: their rooms have entries or new members after the index `before`, or are
+    /// `redescribed`, or the readers are among the `changed` accounts. A conversation needs no notice, because its messages are sent to all sessions of its users.
     pub(crate) fn take_due(
         &mut self,
         storage: &ReplicatedStorage,
         before: Index,
-        changed: &BTreeSet<UserId>,
+        (changed, redescribed): (&BTreeSet<UserId>, &BTreeSet<RoomId>),
     ) -> Vec<ConnId> {
-        if self.0.is_empty() || storage.applied() == before {
+        if self.waiting.is_empty() || storage.applied() == before {
             return Vec::new();
         }
         let rooms = storage.messages.history().rooms(WhichRooms::Changed { after: before });
         let rooms = rooms.chain(storage.rooms.joins.after(before).map(|join| &join.room_id));
+        let rooms = rooms.chain(redescribed);
         let followers: Vec<_> = rooms.map(|room_id| storage.marks.followers_of(room_id)).collect();
         if followers.is_empty() && changed.is_empty() {
             return Vec::new();
         }
         let is_due = |user: &UserId| followers.iter().any(|users| users.contains(user));
-        let due = self.0.extract_if(.., |_, user| changed.contains(user) || is_due(user));
+        let due = self.waiting.extract_if(.., |_, user| changed.contains(user) || is_due(user));
         due.map(|(conn, _)| conn).collect()
     }
 }

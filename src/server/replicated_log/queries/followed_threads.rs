@@ -32,7 +32,8 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Incoming
         Ok((shown.len(), send_messages(engine, core, request, answer, &shown)?))
     });
     let (count, bytes) = sent.map_err(|_| engine.blocks.wait(request))?;
-    core.charge(conn, (BLOCKS + count) as u64 * UNPACK_WORK, step);
+    core.charge(conn, BLOCKS as u64 * UNPACK_WORK, step);
+    core.charge_told(conn, 2 * count, step);
     core.charge_bytes(conn, bytes, step);
     Ok(())
 }
@@ -40,8 +41,8 @@ pub(super) fn request(engine: &mut LogEngine, core: &mut Core, request: Incoming
 /// The roots after the index `after`, that of the latest reply first.
 fn roots(storage: &ReplicatedStorage, user: &str, room: &str, after: Index) -> Read<HistoryPage> {
     let choice = |root| storage.marks.choice_of_thread(user, root);
-    let told = Overview(storage).inbox_rows(user).into_iter().filter(|item| item.room_id == room);
-    let mut found: Vec<_> = told.filter_map(|item| Some((item.index, item.thread?))).collect();
+    let told = Overview(storage).inbox_rows(user).filter(|(item, _)| item.room_id == room);
+    let mut found: Vec<_> = told.filter_map(|(item, _)| Some((item.index, item.thread?))).collect();
     storage.messages.visit_end(room, BLOCKS, |row, details| {
         let root = details.thread.unwrap_or(row.seq);
         let is_in_thread = details.thread.is_some() || !details.replies.is_empty();

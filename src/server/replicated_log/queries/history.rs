@@ -91,9 +91,8 @@ pub(crate) fn request(
     send_messages(engine, core, request, answer, &all)
         .map_err(|_| engine.wait_as_current(request))?;
     core.charge_bytes(conn, bytes.max(read).saturating_sub(PAGE_BYTES), step);
-    // Reading deleted messages costs work as well, and so does decompressing old ones.
+    // Reading deleted messages costs work as well.
     core.charge_told(conn, places, step);
-    core.charge(conn, UNPACK_WORK, step);
     Ok(())
 }
 

@@ -107,19 +107,19 @@ pub(crate) fn marked(
         }
         storage.messages.pins(&msg.room_id).map(|index| (&*msg.room_id, index)).collect()
     };
-    core.charge_told(conn, all.len(), step);
-    all.retain(|(room_id, at)| {
-        before.is_none_or(|it| *at < it)
-            && (*at > engine.readable_after(core, session, room_id)
-                || ChatFault::OpenPins.is_planted())
+    all.retain(|(_, at)| before.is_none_or(|before| *at < before));
+    let readable = all.into_iter().rev().filter(|(room_id, at)| {
+        *at > engine.readable_after(core, session, room_id) || ChatFault::OpenPins.is_planted()
     });
+    let mut all: Vec<_> = readable.take(PAGE_MESSAGES + 1).collect();
+    all.reverse();
     let sent = last_page(storage, all).and_then(|page| {
         let shown = places_of(&page.messages);
         let answer = request.answer(core, Event::Marked(page)).in_room(&msg.room_id);
         Ok((shown.len(), send_messages(engine, core, request, answer, &shown)?))
     });
     let (count, bytes) = sent.map_err(|_| engine.blocks.wait(request))?;
-    core.charge(conn, (1 + count as u64) * UNPACK_WORK, step);
+    core.charge_told(conn, 2 * count, step);
     core.charge_bytes(conn, bytes, step);
     Ok(())
 }

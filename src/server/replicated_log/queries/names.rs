@@ -1,12 +1,16 @@
 //! RESOLVE: what names mean to a client or an operator. A room or a person of which the client may not know is not found.
 
+use std::collections::BTreeSet;
+
 use super::{Core, Engine, Handled, Incoming, LogEngine, Reader};
 
+use crate::domain::UserId;
+use crate::domain::fragments::Fragment;
 use crate::domain::ids::{Name, partners};
 use crate::domain::input::name::ID_MARK;
 use crate::domain::mentions::exact;
 use crate::domain::sentence::text;
-use crate::domain::shown_names::key_of;
+use crate::domain::shown_names::{ShownNames, key_of};
 use crate::protocol::content::Role;
 use crate::protocol::content::bots::MomentRequest;
 use crate::protocol::content::reach::ReachRequest;
@@ -14,8 +18,8 @@ use crate::protocol::content::resolve::{
     Meaning, Prefer, Resolve, ResolveRequest, Resolved, Sought,
 };
 use crate::protocol::{Event, Refusal};
-use crate::server::chat_state::Denial;
 use crate::server::chat_state::upgrade::RulesVersion::V0_10;
+use crate::server::chat_state::{Denial, ReplicatedStorage};
 use crate::server::replicated_log::commands::must_have_rules;
 use crate::server::replicated_log::is_used;
 
@@ -23,8 +27,8 @@ use crate::server::replicated_log::is_used;
 const NAMES_MAX: usize = 50;
 /// The most rooms or accounts for one name.
 const FOUND_MAX: usize = 20;
-/// Comparing this many titles is as much work as one item of an answer.
-const TITLES_PER_ITEM: usize = 32;
+/// Looking at this many rooms or accounts is as much work as one item of an answer.
+const LOOKS_PER_ITEM: usize = 32;
 
 pub(crate) fn request(
     engine: &mut LogEngine,
@@ -71,7 +75,7 @@ pub(crate) fn request(
         let user = only.ids.first().unwrap_or(name);
         only.messages = engine.storage.messages.count_sent_by(user, |_| true);
     }
-    charge(engine, core, request, of, names.len());
+    core.charge_told(conn, names.len(), request.step);
     request.reply(core, Event::Resolved(Resolved { found }));
     Ok(())
 }
@@ -82,7 +86,7 @@ fn count_messages(engine: &LogEngine, core: &mut Core, request: Incoming, user: 
     storage.people.must_be(Role::Admin, session).map_err(|denial| denial.of(request.msg))?;
     let is_readable_room = |id: &str| partners(id).is_none() && storage.may_read(session, id);
     let messages = storage.messages.count_sent_by(user, is_readable_room);
-    charge(engine, core, request, Sought::Room, 1);
+    core.charge_told(request.conn, storage.messages.count_rooms() / LOOKS_PER_ITEM, request.step);
     request.reply(
         core,
         Event::Resolved(Resolved { found: vec![Meaning { messages, ..Meaning::default() }] }),
@@ -107,21 +111,9 @@ fn count_contents(
     storage.check_deleting(room_id).map_err(|denial| denial.of(msg))?;
     let found =
         vec![Meaning { contents: Some(storage.contents_of(room_id)), ..Meaning::default() }];
-    core.charge_told(conn, storage.count_accounts() / TITLES_PER_ITEM, step);
+    core.charge_told(conn, storage.count_accounts() / LOOKS_PER_ITEM, step);
     request.reply(core, Event::Resolved(Resolved { found }));
     Ok(())
-}
-
-/// Charges the sender of `request` for `count` names.
-pub(crate) fn charge(
-    engine: &LogEngine,
-    core: &mut Core,
-    request: Incoming,
-    of: Sought,
-    count: usize,
-) {
-    let titles = if of == Sought::Room { engine.storage.rooms.access().len() } else { 0 };
-    core.charge_told(request.conn, count * (1 + titles / TITLES_PER_ITEM), request.step);
 }
 
 /// What `name` means to the sender of `request`.
@@ -179,10 +171,29 @@ pub(crate) fn meaning(
     }
 }
 
+/// The user names and display names of at least those people whom `user` may know, and whose display name has a word that begins like
+/// one of `words`.
+pub(crate) fn shown_people(
+    storage: &ReplicatedStorage,
+    user: &str,
+    words: &[&str],
+) -> Vec<(UserId, String)> {
+    let (accounts, rights) = (storage.people.accounts(), storage.rights());
+    let is_known = |other: &str| rights.may_know_user(user, other);
+    let fragments = words.iter().map(|word| Fragment::beginning(word));
+    let names = fragments.flat_map(|fragment| accounts.called(&fragment, "", usize::MAX, is_known));
+    let shown = |name: &UserId| {
+        let shown = &accounts.get(name)?.display_name;
+        (!shown.is_empty()).then(|| (name.clone(), shown.clone()))
+    };
+    names.collect::<BTreeSet<_>>().into_iter().filter_map(shown).collect()
+}
+
 /// Whom `user` may mean by `word` in a search: the people with that first or last name, and a guest or removed account with that user name.
 pub(crate) fn called(engine: &LogEngine, user: &str, word: &str) -> Vec<String> {
-    let is_known = |other: &str| engine.storage.rights().may_know_user(user, other);
-    let known = engine.storage.people.shown().with_word(word, is_known).into_iter();
+    let candidates = shown_people(&engine.storage, user, &[word]);
+    let candidates = ShownNames::of(candidates.iter().map(|(user, name)| (user, name)));
+    let known = candidates.with_word(word, |_| true).into_iter();
     known
         .take(FOUND_MAX)
         .map(String::from)

@@ -2,12 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::directory::matcher;
 use super::{Core, Engine, Handled, Incoming, LogEngine, Reader};
 use crate::domain::UserId;
+use crate::domain::fragments::Fragment;
+use crate::domain::ids::partner;
 use crate::protocol::content::membership::Listing;
 use crate::protocol::content::{People, PeopleRequest, Person, Role};
 use crate::protocol::{Event, Refusal};
+use crate::server::chat_state::rooms::members::MemberNames;
 use crate::server::chat_state::{Account, Denial, ReplicatedStorage};
 use crate::server::core::status::first_page;
 use crate::server::replicated_log::commands::must_have_account;
@@ -16,6 +18,8 @@ use crate::server::replicated_log::commands::must_have_account;
 const PAGE_PEOPLE: usize = 200;
 /// The same for ROSTER.
 pub(crate) const PAGE_MEMBERS: usize = 50;
+/// A search reads the members of a room up to this size, and asks the index of all accounts in a larger room.
+const MEMBERS_READ_MAX: usize = 500;
 /// Among how many sessions of a room ROSTER looks for users who are no members.
 const SESSIONS_SEARCHED: usize = 200;
 
@@ -56,25 +60,22 @@ pub(crate) fn roster(
     let (storage, room_id) = (&engine.storage, &msg.room_id);
     must_have_account(storage, request)?;
 
-    let (matches, mut looked_at) = (matcher(&query), 0);
-    let is_wanted = |(name, account): &(&UserId, &Account)| {
-        looked_at += 1;
-        matches(&[name, &account.display_name])
+    let fragment = Fragment::anywhere(&query);
+    let page_with = |names: Vec<&UserId>| {
+        page_of(engine, core, request, with_accounts(storage, names), PAGE_MEMBERS)
     };
-    let page = if room_id.is_empty()
-        && (is_colleague(storage, request) || storage.people.is_restricted(user))
-    {
-        let all = storage.accounts_after(&after, usize::MAX);
-        page_of(engine, core, request, all.filter(is_wanted), PAGE_MEMBERS)
+    let page = if room_id.is_empty() && is_colleague(storage, request) {
+        page_with(storage.people.accounts().called(&fragment, &after, PAGE_MEMBERS + 1, |_| true))
+    } else if room_id.is_empty() && storage.people.is_restricted(user) {
+        page_with(known_to_guest(storage, request, (&fragment, &after)))
     } else if !room_id.is_empty() && engine.may_know(core, Reader::Session(session), room_id) {
         let members = storage.rights().members(room_id);
-        let later = with_accounts(storage, members.after(&after));
-        let mut page = page_of(engine, core, request, later.filter(is_wanted), PAGE_MEMBERS);
+        let mut page = page_with(first_members(storage, user, members, (&fragment, &after)));
         if after.is_empty() {
             let present =
                 core.presence.sessions_in(room_id).take(SESSIONS_SEARCHED).map(|it| &it.1.user);
             let guests: BTreeSet<_> =
-                present.filter(|it| !members.contains(it) && matches(&[it])).collect();
+                present.filter(|it| !members.contains(it) && fragment.is_in(&[it])).collect();
             page.guests = guests.into_iter().take(PAGE_MEMBERS).cloned().collect();
             page.moderators = storage.moderators(room_id).cloned().collect();
         }
@@ -89,9 +90,43 @@ pub(crate) fn roster(
     };
     let names = page.people.iter().map(|person| &person.name);
     engine.listeners.known_people.learn((&engine.storage, core), request, names);
-    core.charge_told(conn, looked_at, step);
+    core.charge_told(conn, page.people.len(), step);
     request.send(request.answer(core, Event::Roster(page)).in_room(room_id));
     Ok(())
+}
+
+/// The names of the `members` for a page of `user`, and one more: those with the fragment that follow `after`.
+fn first_members<'a>(
+    storage: &'a ReplicatedStorage,
+    user: &str,
+    members: MemberNames<'a>,
+    (fragment, after): (&Fragment, &str),
+) -> Vec<&'a UserId> {
+    let (accounts, most) = (storage.people.accounts(), PAGE_MEMBERS + 1);
+    let is_known = |name: &str| storage.rights().may_know_user(user, name);
+    if fragment.is_empty() || members.len() <= MEMBERS_READ_MAX {
+        let later = members.after(after).filter(|name| accounts.is_called(name, fragment));
+        return later.filter(|name| is_known(name)).take(most).collect();
+    }
+    accounts.called(fragment, after, most, |name| members.contains(name) && is_known(name))
+}
+
+/// The same for all whom a restricted guest knows: the guest, the members of its rooms, and its partners.
+fn known_to_guest<'a>(
+    storage: &'a ReplicatedStorage,
+    Incoming { session, user, .. }: Incoming,
+    (fragment, after): (&Fragment, &str),
+) -> Vec<&'a UserId> {
+    let (accounts, rights) = (storage.people.accounts(), storage.rights());
+    let partners = rights.readable_conversations(session, 0).1.filter_map(|id| partner(id, user));
+    let partners = partners.chain([user]).filter_map(|name| Some(accounts.get_key_value(name)?.0));
+    let mut names: BTreeSet<_> = partners
+        .filter(|name| name.as_str() > after && accounts.is_called(name, fragment))
+        .collect();
+    for room_id in storage.marks.followed_after(user, "") {
+        names.extend(first_members(storage, user, rights.members(room_id), (fragment, after)));
+    }
+    names.into_iter().collect()
 }
 
 /// Whether the sender has at least the role `member`.

@@ -2,20 +2,19 @@
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
-use std::ops::Bound::{Excluded, Unbounded};
 
 use super::{Core, Handled, Incoming, LogEngine};
 use crate::domain::RoomId;
 use crate::protocol::Event;
-use crate::protocol::content::{RoomStatistics, Statistics, StatusRequest};
-use crate::server::chat_state::store::MessageStore;
+use crate::protocol::content::{RoomStatistics, Statistics, StatsRequest};
+use crate::server::chat_state::store::{End, MessageStore};
 use crate::server::core::status::{ROOMS_TOLD, first_page};
 
 pub(crate) fn request(
     engine: &mut LogEngine,
     core: &mut Core,
     request: Incoming,
-    asked: StatusRequest,
+    asked: StatsRequest,
 ) -> Handled {
     let Incoming { conn, session, user, step, .. } = request;
     let after = asked.after.map_or_default(RoomId::from);
@@ -43,12 +42,15 @@ pub(crate) fn request(
         .iter()
         .filter(|room_id| engine.storage.may_read(session, room_id))
         .take(ROOMS_TOLD + 1);
-    let (since, conversations) = engine.storage.rights().readable_conversations(session, 0);
-    let is_kept =
-        |room_id: &&RoomId| history.summary(room_id).is_some_and(|it| it.has_entry_after(since));
-    let names: BTreeSet<&RoomId> = entered.chain(conversations.filter(is_kept)).collect();
-    let behind = names.range::<RoomId, _>((Excluded(&after), Unbounded));
-    let (rooms, has_more) = first_page(behind.copied().map(in_numbers), ROOMS_TOLD);
+    let earlier = asked.since.map_or(0, |ms| history.oldest(End::FirstStampedSince(ms)).up_to);
+    let (since, conversations) = engine.storage.rights().readable_conversations(session, earlier);
+    let is_kept = |room_id: &&RoomId| {
+        room_id.partners().is_none()
+            || history.summary(room_id).is_some_and(|room| room.has_entry_after(since))
+    };
+    let names: BTreeSet<&RoomId> = entered.chain(conversations.filter(|id| **id > after)).collect();
+    let (rooms, has_more) =
+        first_page(names.into_iter().filter(is_kept).map(in_numbers), ROOMS_TOLD);
     if has_missed.get() {
         return Err(engine.blocks.wait(request));
     }

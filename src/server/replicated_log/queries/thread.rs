@@ -2,7 +2,7 @@
 
 use std::iter;
 
-use super::history::{PAGE_BYTES, UNPACK_WORK};
+use super::history::PAGE_BYTES;
 use super::{Core, Handled, Incoming, LogEngine, followed_threads};
 use crate::domain::Index;
 use crate::protocol::content::{HistoryPage, ThreadRequest};
@@ -35,11 +35,11 @@ pub(crate) fn request(
     };
     let replies = page.messages.iter().filter_map(|it| it.seq).filter(|seq| *seq != root);
     let all: Vec<_> = iter::once(root).chain(replies).map(|seq| (room_id.clone(), seq)).collect();
-    let count = page.messages.len() as u64;
+    let count = page.messages.len();
     let answer = request.answer(core, Event::Thread(page)).in_room(room_id);
     let bytes = send_messages(engine, core, request, answer, &all)
         .map_err(|_| engine.wait_as_current(request))?;
-    core.charge(conn, (1 + count) * UNPACK_WORK, step);
+    core.charge_told(conn, 2 * count, step);
     core.charge_bytes(conn, bytes, step);
     Ok(())
 }

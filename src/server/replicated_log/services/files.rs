@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use crossbeam_channel::Sender;
+use crossbeam_channel::{Sender, TrySendError};
 use sha2::{Digest, Sha256};
 
 use crate::domain::input::quantity::size_text;
@@ -18,7 +18,7 @@ use crate::server::chat_state::Overview;
 use crate::server::chat_state::files::KnownFile;
 use crate::server::chat_state::files::{NAME_BYTES_MAX, Reservation, Waiting};
 use crate::server::chat_state::store::MessageStore;
-use crate::server::core::limits::{REQUEST_WORK, REWRITE_WORK};
+use crate::server::core::limits::REQUEST_WORK;
 use crate::server::core::{Core, Handled, Incoming, not_ready};
 use crate::server::planted::ChatFault;
 use crate::server::replicated_log::commands::{
@@ -43,7 +43,7 @@ pub(crate) struct LocalFiles {
     missing: BTreeSet<Index>,
     /// The later files that it has.
     arrived: BTreeSet<Index>,
-    /// Wakes the threads that fetch them.
+    /// Wakes the threads that fetch files, or wait for them.
     wake: Vec<Sender<()>>,
 }
 
@@ -51,6 +51,11 @@ impl LocalFiles {
     /// From now on a thread fetches uploads when it is woken by `wake`.
     pub(crate) fn serve(&mut self, free_bytes: u64, wake: Sender<()>) {
         self.free_bytes = Some(free_bytes);
+        self.wake_when_synced(wake);
+    }
+
+    /// Each FILE_SYNCED is announced on `wake`, until its receiver is dropped.
+    pub(crate) fn wake_when_synced(&mut self, wake: Sender<()>) {
         self.wake.push(wake);
     }
 
@@ -136,7 +141,7 @@ pub(crate) fn upload(
     let entry = request.entry(&Reservation { upload, quota: core.settings.file_quota });
     engine.submit_note(core, request, entry, 0)?;
     // Each server then writes and syncs a file.
-    core.charge(request.conn, REWRITE_WORK, request.step);
+    core.charge_rewrite(request.conn, request.step);
     Ok(())
 }
 
@@ -193,7 +198,11 @@ pub(crate) fn download(
 
 fn wake_fetcher(engine: &mut LogEngine, _: &mut Core, _: &mut Committed) {
     // If the channel is full, the thread will look anyway.
-    engine.services.files.wake.iter().for_each(|wake| _ = wake.try_send(()));
+    engine
+        .services
+        .files
+        .wake
+        .retain(|wake| wake.try_send(()) != Err(TrySendError::Disconnected(())));
 }
 
 /// The room and the index of the message that has `file`, if `session` may read it. That decides about a new link, and each use of one.

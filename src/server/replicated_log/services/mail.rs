@@ -86,7 +86,10 @@ pub(crate) fn request(
         R::Collect { on } => own(Change::Collect(on))?,
         R::Test => own(Change::Test)?,
         R::Invite { name, email } => {
-            core.author_of(request)?;
+            let author = core.author_of(request)?;
+            if request.session.is_empty() {
+                core.keep_operator(request.conn, &author, request.step);
+            }
             MailEntry::Of(name.into(), Change::Invite { email })
         }
         R::Delivery { name } => {

@@ -11,7 +11,7 @@
 //! Promise: what the user may not read changes no answer. The index decides nothing. Each message comes from the store, and the step that sends it has checked that it is not deleted, and
 //! that the user could get it by JOIN_ROOM and HISTORY, without knowing a key or the name of a secret room.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
 use std::ops::Range;
 
@@ -21,7 +21,7 @@ use crate::domain::{Index, UserId};
 use crate::network::ConnId;
 use crate::network::fairness::source_of;
 use crate::protocol::content::resolve::{Prefer, Sought};
-use crate::protocol::content::{SearchPage, SearchRequest};
+use crate::protocol::content::{FileListing, SearchPage, SearchRequest};
 use crate::protocol::{Event, Message, Refusal, Wait};
 use crate::search::{Query, Reading};
 use crate::server::chat_state::ReplicatedStorage;
@@ -66,29 +66,21 @@ pub(crate) struct SearchJob {
     pub(crate) before: Option<Index>,
     /// `None` asks for exact hits only. Otherwise it has the tag of the language of the person who has typed the query, or an empty text.
     pub(crate) similar_for: Option<String>,
+    /// Present if it lists files.
+    pub(crate) files: Option<FileListing>,
 }
 
 impl SearchJob {
-    /// The user names and display names of the people whose mentions the user sees by display name. A program sees the stored text.
-    ///
-    /// The returned function looks at all accounts, so the caller runs it without the node's lock.
-    pub(crate) fn shown_people(
-        &self,
-        storage: &ReplicatedStorage,
-    ) -> impl FnOnce() -> Vec<(UserId, String)> + use<> {
-        let accounts = self.typist.is_some().then(|| (**storage.people.accounts()).clone());
-        let guest = self.typist.as_ref().filter(|user| storage.people.is_restricted(user));
-        let known: Option<BTreeSet<UserId>> = guest.map(|guest| {
-            let users = storage.people.accounts().keys();
-            users.filter(|user| storage.rights().may_know_user(guest, user)).cloned().collect()
-        });
-        move || {
-            let Some(accounts) = accounts else { return Vec::new() };
-            let shown = accounts.iter().filter(|(user, account)| {
-                !account.display_name.is_empty()
-                    && known.as_ref().is_none_or(|known| known.contains(*user))
+    /// Makes the query find the mentions of people by their display names, as a person sees them. A program sees the stored text.
+    /// `look` runs its argument under the node's lock.
+    pub(crate) fn include_mentions(
+        &mut self,
+        look: impl Fn(&dyn Fn(&ReplicatedStorage) -> Vec<(UserId, String)>) -> Vec<(UserId, String)>,
+    ) {
+        if let Some(user) = &self.typist {
+            self.query.include_mentions(|words| {
+                look(&|storage| names::shown_people(storage, user, words))
             });
-            shown.map(|(user, account)| (user.clone(), account.display_name.clone())).collect()
         }
     }
 
@@ -210,7 +202,7 @@ fn begin_search(
 
     engine.must_be_current(session, msg)?;
     let filters = asked.query.matches([':', '#', '@', '：', '＃', '＠']).count();
-    names::charge(engine, core, request, Sought::Room, filters * if asked.typed { 4 } else { 1 });
+    core.charge_told(conn, filters * if asked.typed { 4 } else { 1 }, request.step);
     let prefer = if asked.typed { Prefer::Title } else { Prefer::Id };
     let ids_of =
         |of, name: &str| match names::meaning(engine, core, request, (of, name), prefer).ids {
@@ -229,7 +221,7 @@ fn begin_search(
     // The time of a search must not tell whether a closed room exists, or has a word.
     let names_rooms = !query.rooms.is_empty();
     query.rooms.retain(|room_id| engine.readable_after(core, session, room_id) < Index::MAX);
-    if query.is_empty() || names_rooms && query.rooms.is_empty() {
+    if query.is_empty() && asked.files.is_none() || names_rooms && query.rooms.is_empty() {
         return Ok(Some(SearchPage::default()));
     }
     // The range may be a little too wide. The query checks the time of each message.
@@ -261,6 +253,7 @@ fn begin_search(
         is_by_time,
         before,
         similar_for,
+        files: asked.files,
     };
     engine.services.search.queue.push_back(job);
     engine.services.search.pages.insert(conn, None);

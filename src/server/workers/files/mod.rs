@@ -13,6 +13,8 @@
 use std::io::{ErrorKind, Read};
 use std::time::{Duration, Instant};
 
+use crossbeam_channel::bounded;
+
 use super::Shell;
 use crate::domain::emoji::LOGO_PATH;
 use crate::domain::sentence::sentence;
@@ -49,8 +51,8 @@ pub(super) use places::{start, switch};
 const MAJORITY_WAIT: Duration = Duration::from_secs(120);
 /// How long a request waits until this server has applied the entries of its file.
 const APPLY_WAIT: Duration = Duration::from_secs(5);
-/// How often a request that waits looks at the node.
-const LOOK_EVERY: Duration = Duration::from_millis(10);
+/// A request that waits for other servers looks at the node when one has synced a file, and at least this often: the voters may change.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 /// Stands for the number of a file in the request of another site.
 const BY_HASH: Index = 0;
@@ -119,7 +121,7 @@ impl Files for FileService<'_> {
     fn reserved(&self, path: &str) -> Result<u64, Refused> {
         let Ticket { file, .. } = self.upload_ticket(path)?;
         // Another server may have made the reservation just now.
-        let size = self.wait_for(APPLY_WAIT, |engine| {
+        let size = self.wait_until_applied(|engine| {
             (engine.storage.applied() >= file)
                 .then(|| engine.storage.files.file(file).map(|known| known.size))
         });
@@ -221,7 +223,7 @@ impl Files for FileService<'_> {
                 return Err(gone());
             }
             // This server may not have applied the message yet.
-            let known = self.wait_for(APPLY_WAIT, |engine| match engine.storage.files.file(file) {
+            let known = self.wait_until_applied(|engine| match engine.storage.files.file(file) {
                 Some(known) if known.waiting().is_some() => None,
                 known => Some(known.and_then(|it| it.hash)),
             });
@@ -263,15 +265,22 @@ impl FileService<'_> {
         self.shell.with_engine(|engine, core| look(engine, core))
     }
 
-    /// Waits until `find` finds something, but at most for `patience`.
+    /// Waits until this server has applied the entries with which `find` finds something.
+    fn wait_until_applied<T>(&self, find: impl Fn(&LogEngine) -> Option<T>) -> Option<T> {
+        self.shell.wait_for_engine(Instant::now() + APPLY_WAIT, find)
+    }
+
+    /// Waits until servers have synced the files with which `find` finds something, but at most for `patience`.
     fn wait_for<T>(&self, patience: Duration, find: impl Fn(&LogEngine) -> Option<T>) -> Option<T> {
-        let deadline = Instant::now() + patience;
+        let (deadline, (wake, woken)) = (Instant::now() + patience, bounded(1));
+        self.shell.tell_files(|files| files.wake_when_synced(wake));
         loop {
             let found = self.look(|engine, _| find(engine));
-            if found.is_some() || Instant::now() >= deadline || !self.shell.threads.wait(LOOK_EVERY)
-            {
+            if found.is_some() || Instant::now() >= deadline || self.shell.threads.is_stopped() {
                 return found;
             }
+            // The next look shows whether it was woken.
+            let _ = woken.recv_timeout(LOOK_EVERY);
         }
     }
 
@@ -290,7 +299,7 @@ impl FileService<'_> {
             (engine.storage.applied() >= ticket.file.max(engine.log.committed())).then_some(())
         };
         if !ticket.is_of_server() {
-            self.wait_for(APPLY_WAIT, is_current).ok_or_else(not_ready)?;
+            self.wait_until_applied(is_current).ok_or_else(not_ready)?;
         }
         Ok((ticket, name))
     }

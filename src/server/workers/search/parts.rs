@@ -46,6 +46,9 @@ pub(super) fn next_part(
             Item::Message(seq) => {
                 let found = with_file_names(store, room_id, seq)?;
                 bytes += found.as_ref().map_or(0, |msg| msg.content.text().len());
+                if found.as_ref().is_some_and(|msg| !msg.post().files().is_empty()) {
+                    part.files.insert(seq, store.details(room_id, seq)?.files);
+                }
                 part.messages.extend(found.map(|msg| (seq, msg)));
             }
             Item::Deletion { of, .. } => part.deleted.push(of),

@@ -75,8 +75,7 @@ impl Search {
         depth: usize,
     ) {
         let (begin, mut paused) = (Instant::now(), Duration::ZERO);
-        let people = self.look(|engine, _| job.shown_people(&engine.storage));
-        job.query.include_mentions(&people());
+        job.include_mentions(|find| self.look(|engine, _| find(&engine.storage)));
         let page = reader.and_then(|reader| {
             let running = Running {
                 search: self,
@@ -119,7 +118,10 @@ impl Running<'_> {
         let order = if job.is_by_time { Order::Time } else { Order::Index };
         let scope =
             Scope { range, order, before: job.before, similar_for: job.similar_for.clone() };
-        let attempt = || self.reader.search(&job.query, &scope, self);
+        let attempt = || match &job.files {
+            Some(asked) => self.reader.list_files(&job.query, asked, self),
+            None => self.reader.search(&job.query, &scope, self),
+        };
         // A single failed read looks like damage.
         match attempt().or_else(|_| attempt()) {
             Ok(page) => {
@@ -159,6 +161,10 @@ impl Caller for Running<'_> {
         };
         self.checked.set(self.checked.get() + begin.elapsed() + BYTE_TIME * bytes);
         loaded
+    }
+
+    fn readable_after(&self, room_id: &str) -> Index {
+        self.search.look(|engine, core| self.job.searches_after(engine, core, room_id))
     }
 
     fn pause(&self) -> bool {

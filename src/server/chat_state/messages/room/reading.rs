@@ -1,5 +1,7 @@
 //! The questions to a room. Each reads only the blocks whose numbers do not answer it: mostly one.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::super::block::{Head, entry_of};
 use super::super::times::Times;
 use super::super::{Details, Following, Item, Key, Read, Seek};
@@ -7,6 +9,7 @@ use super::Room;
 use super::outline::{Outlined, messages_in};
 use crate::domain::Index;
 use crate::protocol::Message;
+use crate::protocol::content::bots::Moment;
 use crate::server::chat_state::marks::writing::keeps_unread;
 use crate::server::packed::{Row, Rows};
 
@@ -98,7 +101,11 @@ impl Room {
         mut count: usize,
         before: Index,
     ) -> Read<(Index, bool)> {
-        let is_earlier = |at: &usize| self.head(*at).messages > 0 && self.head(*at).first < before;
+        let is_earlier = |at: &usize| {
+            self.head(*at).messages > 0
+                && self.head(*at).first < before
+                && !self.has_only_replies(*at)
+        };
         let (mut first, mut bytes) = (before, 0);
         for at in (0..=self.part_after(before)).rev().filter(is_earlier) {
             let head = self.head(at);
@@ -120,6 +127,11 @@ impl Room {
             (first, count, bytes) = (head.first, count - shown.len(), bytes + rows.bytes());
         }
         Ok((if count == 0 { first } else { 0 }, false))
+    }
+
+    /// Whether the numbers of the part at `at` tell that its room shows none of its messages.
+    fn has_only_replies(&self, at: usize) -> bool {
+        self.forgotten == 0 && self.head(at).has_only_replies()
     }
 
     /// Whether `row` is a reply that its room does not show.
@@ -187,6 +199,37 @@ impl Room {
             true
         })?;
         Ok(indexes)
+    }
+
+    /// See [`MessageStorage::moments_of`](super::super::MessageStorage::moments_of).
+    pub(in super::super) fn moments_of(
+        &self,
+        indexes: &BTreeSet<Index>,
+    ) -> Read<BTreeMap<Index, Moment>> {
+        let (mut counts, mut moments) = (BTreeMap::new(), BTreeMap::new());
+        let parts: BTreeSet<usize> = indexes.iter().filter_map(|seq| self.part_of(*seq)).collect();
+        let (Some(first), Some(last)) = (indexes.first(), indexes.last()) else {
+            return Ok(moments);
+        };
+        self.visit_parts(parts.into_iter(), first.saturating_sub(1), |row| {
+            counts.extend((!row.is_bare() && indexes.contains(&row.seq)).then_some((row.ms, 0)));
+            row.seq < *last
+        })?;
+        let may_have = |head: &Head| {
+            head.has_times()
+                && counts.range(head.ms.0..).next().is_some_and(|(ms, _)| *ms <= head.ms.1)
+        };
+        let parts: Vec<usize> = self.parts_after(0).filter(|at| may_have(self.head(*at))).collect();
+        self.visit_parts(parts.into_iter(), 0, |row| {
+            if let Some(count) = counts.get_mut(&row.ms).filter(|_| !row.is_bare()) {
+                moments.extend(
+                    indexes.contains(&row.seq).then_some((row.seq, Moment(row.ms, *count))),
+                );
+                *count += 1;
+            }
+            row.seq < *last
+        })?;
+        Ok(moments)
     }
 
     /// Counts the entries after the index `after`.
@@ -287,7 +330,7 @@ impl Room {
         let Some(at) = self.part_of(seq) else { return Ok(Details::default()) };
         let rows = self.rows(at)?;
         let row = rows.iter_from(seq).next().filter(|row| row.seq == seq);
-        let details = row.map_or_default(|row| Details::of_bytes(row.details));
+        let details = row.map_or_default(|row| self.cache.details(row.details));
         Ok(Details { thread: details.thread.filter(|root| *root > self.forgotten), ..details })
     }
 
@@ -355,14 +398,16 @@ impl Room {
     }
 
     /// Calls `visit` for the rows after the index `after`, in order, until it returns false. Skips the blocks that have only deletions, so that
-    /// the size of a page bounds the blocks that it needs.
+    /// the size of a page bounds the blocks that it needs. If it `skips_replies`, it may do the same with those.
     pub(in super::super) fn visit_messages(
         &self,
-        after: Index,
+        (after, skips_replies): (Index, bool),
         visit: impl FnMut(Row) -> bool,
     ) -> Read<()> {
         self.visit_parts(
-            self.parts_after(after).filter(|at| self.head(*at).has_times()),
+            self.parts_after(after).filter(|at| {
+                self.head(*at).has_times() && !(skips_replies && self.has_only_replies(*at))
+            }),
             after,
             visit,
         )

@@ -54,6 +54,10 @@ impl Account {
             && (self.came_as_bot || self.linked.is_some() || !self.tokens.is_empty())
     }
 
+    pub(crate) fn token_ids(&self) -> impl Iterator<Item = TokenId> {
+        self.tokens.keys().copied()
+    }
+
     /// Whether a person logs in to it.
     pub(crate) fn has_person(&self) -> bool {
         self.verifier.is_some() || self.linked.as_ref().is_some_and(|it| it.until_ms > 0)

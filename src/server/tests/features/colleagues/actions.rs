@@ -14,7 +14,7 @@ use crate::server::replicated_log::services::files::report_synced;
 const NOT_PLAYED: [&str; 5] = ["SITE", "ENROL", "CERTIFICATE", "RULES_0_9", "RULES_0_10"];
 
 /// The sender, the type, the room and the content of each action. A `*` marks an action that is meant for all, or that looks through all
-/// people, rooms or records by its nature: a search, a directory, an erasure.
+/// people, rooms or records by its nature, such as an erasure.
 ///
 /// `admin`, `newcomer` and `bot` have accounts, `guest` has none, and `server` is a thread of a server. `$n` is the number of the round, `$index` that
 /// of its first message, `$file` that of the last upload, and `$id1` the id of a token.
@@ -48,7 +48,7 @@ newcomer THREAD board$n {"index": $index}
 newcomer QUOTATION board$n {"message": $index}
 newcomer HISTORY board$n {}
 newcomer SEARCH - {"query": "hello"}
-*newcomer SEARCH - {"query": "hello", "typed": true}
+newcomer SEARCH - {"query": "hello", "typed": true}
 newcomer MARKED - {}
 newcomer ROOMS - {}
 newcomer INBOX - {}
@@ -58,8 +58,8 @@ newcomer EVENTS - {"after": $index}
 newcomer DELIVERED - {"index": $index}
 newcomer STATS board$n {}
 newcomer ROSTER board$n {}
-*newcomer ROSTER - {"query": "bo"}
-*newcomer DIRECTORY - {"query": "board"}
+newcomer ROSTER - {"query": "bo"}
+newcomer DIRECTORY - {"query": "board"}
 newcomer RESOLVE board$n {"mentions_in": "@bob and @Nobody"}
 newcomer PEOPLE - {"names": ["alice", "bob"]}
 newcomer PRESENCE - {"names": ["alice", "bob"]}
@@ -271,8 +271,8 @@ impl Round {
 fn finish_search(team: &mut Team) {
     team.cluster.step(&"n2".into(), |node, step| {
         let (engine, core) = node.parts::<LogEngine>().unwrap();
-        let job = engine.services.search.next_job().unwrap();
-        job.shown_people(&engine.storage)();
+        let mut job = engine.services.search.next_job().unwrap();
+        job.include_mentions(|find| find(&engine.storage));
         engine.services.search.searched(core, &job, (SearchPage::default(), 0), step);
     });
     team.cluster.run();

@@ -151,10 +151,10 @@ fn a_mention_keeps_its_account_when_names_change() {
     team.done(bob, "PERSON", "", json!({"display_name": "Sam Whitfield"}));
     team.cluster.account("n1", "dora", "sesame");
     let mentions = |team: &Team| {
-        let said = &team.state().messages("lobby")[0];
-        let details =
-            crate::server::chat_state::Overview(team.state()).details_in_context("alice", said);
-        details.unwrap().context.unwrap().mentions
+        let state = crate::server::chat_state::Overview(team.state());
+        let said = crate::protocol::Message::clone(&team.state().messages("lobby")[0]);
+        let details = state.details_in_context("alice", "lobby", &[said]);
+        details.unwrap().remove(0).context.unwrap().mentions
     };
     assert_eq!(mentions(&team), ["carol"]);
     let found = team.done(alice, "RESOLVE", "", json!({"of": "mention", "names": ["dora, hello"]}));
