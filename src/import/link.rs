@@ -62,10 +62,13 @@ pub(crate) struct Link {
     /// The items that are not sent yet, and their size in bytes.
     batch: (Vec<ImportItem>, usize),
     /// The files that are being sent, each with the outcome of its first try. The items wait for them.
-    transfers: VecDeque<(Arc<Transfer>, Receiver<Result<(), QueryError>>)>,
+    transfers: VecDeque<(Arc<Transfer>, FirstTry)>,
     /// What the files of the items count, in bytes.
     files_bytes: u64,
 }
+
+/// Reports how the first try of a transfer has ended.
+type FirstTry = Receiver<Result<(), QueryError>>;
 
 /// The bytes of a file, and the path that is reserved for them.
 struct Transfer {

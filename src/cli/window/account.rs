@@ -80,7 +80,7 @@ impl Account {
         is_own: bool,
     ) -> bool {
         let mut threads = self.room(room).into_iter().flat_map(|room| &room.threads);
-        let Some(thread) = threads.find(|thread| thread.index == root).cloned() else {
+        let Some(thread) = threads.find(|thread| thread.index == root).copied() else {
             return true;
         };
         let shown = self.shown_replies.entry(root).or_default();
