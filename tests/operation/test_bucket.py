@@ -108,6 +108,7 @@ class Bucket(MachineCase):
         bot = self.bot(only)
         self.store.process.send_signal(signal.SIGSTOP)
         self.addCleanup(self.store.process.send_signal, signal.SIGCONT)
+        os.waitid(os.P_PID, self.store.process.pid, os.WSTOPPED | os.WNOWAIT)
         with ThreadPoolExecutor() as pool:
             upload = pool.submit(bot.ask, only, "POST", "rooms/lobby/files?name=a", b"bytes")
             for number in range(5):

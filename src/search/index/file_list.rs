@@ -96,7 +96,7 @@ pub(super) fn page(
         (SearchPage::default(), ListedFiles { total, numbers: Vec::new() });
     let wanted = total.saturating_sub(asked.skip).min(asked.count).min(PAGE_FILES) as usize;
     let sql = format!(
-        "SELECT number, seq, room FROM files WHERE {} ORDER BY ms DESC, number DESC",
+        "SELECT number, seq, room FROM files WHERE {} ORDER BY ms DESC, seq DESC, number",
         filter.join(" AND ")
     );
     let mut select = db.prepare(&sql)?;

@@ -76,9 +76,9 @@ fn a_list_has_and_counts_exactly_the_readable_files_that_remain() {
                 && allows(&query.senders, &msg.sender_id)
                 && asked.times.is_none_or(|(first, last)| (first..=last).contains(&(**seq * 1000)))
         });
-        let files = messages.flat_map(|(seq, _)| files_of(*seq));
+        let files = messages.rev().flat_map(|(seq, _)| files_of(*seq));
         let files = files.filter(|(_, kind)| asked.kinds.iter().all(|kinds| kinds.contains(kind)));
-        let all: Vec<_> = files.map(|(file, _)| file.file).rev().collect();
+        let all: Vec<_> = files.map(|(file, _)| file.file).collect();
         let expected = all.iter().skip(asked.skip as usize).take(asked.count as usize);
 
         let page = writer.reader().unwrap().list_files(&query, &asked, &member).unwrap();

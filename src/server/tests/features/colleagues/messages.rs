@@ -184,6 +184,12 @@ fn typing_reaches_the_others_in_the_room_without_an_entry() {
 
 #[test]
 fn a_history_without_replies_has_the_last_messages_of_the_room() {
+    assert_history_skips_replies(false, 1);
+    // Blocks with a deleted message are read, so the first search ends early.
+    assert_history_skips_replies(true, 2);
+}
+
+fn assert_history_skips_replies(has_deletions: bool, expected_searches: usize) {
     let mut team = Team::with_cache(8 << 20);
     let alice = team.users[0].clone();
     let [first, root] = ["first", "root"].map(|text| team.say(&alice, "lobby", text));
@@ -194,9 +200,16 @@ fn a_history_without_replies_has_the_last_messages_of_the_room() {
         &format!("\u{1}TAGS +draft/reply={root};+roundtable/in-room\u{1}also"),
     );
     for _ in 0..14 {
-        team.reply(&alice, "lobby", root, &"long ".repeat(10_000));
+        for _ in 0..2 {
+            if has_deletions {
+                let index = team.reply(&alice, "lobby", root, "gone");
+                let target = format!("r{}", team.last_id);
+                team.done(&alice, "DELETE", "lobby", json!({"target": target, "index": index}));
+            }
+            team.reply(&alice, "lobby", root, &"long ".repeat(5_000));
+        }
+        team.cluster.advance(1200);
     }
-    team.cluster.advance(1200);
     for (last, expected) in [(1, &[also][..]), (2, &[root, also]), (50, &[first, root, also])] {
         let (mut asked, mut found, mut searches) =
             (json!({"last": last, "without_replies": true}), Vec::new(), 1);
@@ -218,6 +231,6 @@ fn a_history_without_replies_has_the_last_messages_of_the_room() {
                 _ => {}
             }
         }
-        assert_eq!((&found[..], searches), (expected, 2));
+        assert_eq!((&found[..], searches), (expected, expected_searches));
     }
 }
