@@ -45,10 +45,14 @@ impl Team {
         Self::with_cache(0)
     }
 
-    /// A cache of 0 bytes holds eight blocks, and must hold all that one request needs.
+    /// A cache of 0 bytes holds eight blocks.
     fn with_cache(cache_bytes: usize) -> Self {
+        Self::with_history(150, cache_bytes)
+    }
+
+    fn with_history(block_bytes: usize, cache_bytes: usize) -> Self {
         let mut cluster = TestCluster::default();
-        cluster.history_bytes = Some((150, cache_bytes));
+        cluster.history_bytes = Some((block_bytes, cache_bytes));
         Self::with(cluster, |config| {
             (config.design, config.compact_after) = ("sequencer".into(), 20);
         })

@@ -81,8 +81,9 @@ fn a_user_who_floods_with_short_messages_waits_and_cannot_go_on_with_new_session
         cluster.chat(&eve, "lobby", &format!("m{number}"));
         !cluster.take(&eve).is_empty()
     };
-    let taken = (0..5000).take_while(is_taken).count();
-    assert!((3000..4000).contains(&taken), "{taken}");
+    // A message costs a single server a third of what it costs three.
+    let taken = (0..12_000).take_while(is_taken).count();
+    assert!((9000..11_000).contains(&taken), "{taken}");
     cluster.step(&eve.0, |node, step| node.charge(eve.1, u64::MAX, step));
     let next = log_in(&mut cluster);
     assert_eq!(got(&mut cluster, &next), ["ERROR TOO_MANY_LOGINS"]);

@@ -190,7 +190,7 @@ fn a_history_without_replies_has_the_last_messages_of_the_room() {
 }
 
 fn assert_history_skips_replies(has_deletions: bool, expected_searches: usize) {
-    let mut team = Team::with_cache(8 << 20);
+    let mut team = Team::with_history(32 << 10, 8 << 20);
     let alice = team.users[0].clone();
     let [first, root] = ["first", "root"].map(|text| team.say(&alice, "lobby", text));
     team.reply(&alice, "lobby", root, "only in the thread");
