@@ -16,7 +16,7 @@ bench: ## how fast servers are, and what the machine could do; WORKLOADS=writes 
 	@$(MEASURE) -- bench $(WORKLOADS) --design '$(DESIGN)'
 
 bench-interfaces: PROFILE = release
-bench-interfaces: ## time each feature through each interface at two sizes, for some 25 minutes; OPTIONS='--runs 1 thread:' is one shape (Linux)
+bench-interfaces: ## time each feature through each interface at two sizes, for some 20 minutes; OPTIONS='--runs 1 thread:' is one shape (Linux)
 	@cargo build --profile $(PROFILE) --locked
 	@PROGRAM="$${CARGO_TARGET_DIR:-target}/$(PROFILE)/roundtable" exec $(PYTHON) tests.long.interfaces $(OPTIONS)
 
